@@ -2,7 +2,8 @@
 // runs from a bundle that includes its libraries. So do the other commands; it saves each server about 25 MiB.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, posix, relative } from "node:path";
-import { build, transform } from "esbuild";
+import { build } from "esbuild";
+import { asCommonJs, quickStart } from "./quick-start.mjs";
 import { sourceLines } from "./source-lines.mjs";
 
 // Each version of string-width takes about 10 ms to set up its Unicode tables, and yargs alone brings two. So it loads
@@ -61,7 +62,7 @@ const compileCache = { "compile-cache": "../../platform/dist/adapters/compile-ca
 
 /**
  * - `forks`: the modules that a command starts as processes, or instead of itself. It looks for them beside its own code.
- * - `isCommonJs`: it starts faster that way, and compile-cache.ts can cache all of its bytecode.
+ * - `isCommonJs`: it starts faster that way; see quick-start.mjs.
  */
 const commands = [
   { name: "quorumfs", home: "packages/cli", isCommonJs: true, forks: { mc: "mc.js", ...compileCache } },
@@ -97,12 +98,13 @@ export async function bundleCommands(root) {
 async function bundleCommand(root, { name, home, isServer = false, isCommonJs = false, forks = {} }) {
   // As deep as platform/dist/adapters, whose code finds the root of the installation relative to itself.
   const folder = `${home}/dist/bundle`;
+  const further = isCommonJs ? quickStart(root) : { entryPoints: [], plugins: [] };
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
-    entryPoints: Object.entries({ [name]: "bin.js", ...forks }).map(([out, file]) => ({
-      in: `${home}/dist/${file}`,
-      out,
-    })),
+    entryPoints: [
+      ...Object.entries({ [name]: "bin.js", ...forks }).map(([out, file]) => ({ in: `${home}/dist/${file}`, out })),
+      ...further.entryPoints,
+    ],
     outdir: folder,
     bundle: true,
     splitting: true,
@@ -115,7 +117,7 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
     ...compact,
     sourcemap: isServer && "external",
     sourcesContent: false,
-    plugins: [lazyWidth(root), optionalTracing, required],
+    plugins: [lazyWidth(root), optionalTracing, required, ...further.plugins],
     legalComments: "none",
     logLevel: "warning",
     metafile: true,
@@ -124,7 +126,7 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
   const notices = { path: join(root, folder, "LICENSES.txt"), contents: licenses(root, Object.keys(metafile.inputs)) };
   if (isCommonJs) {
     const manifest = { path: join(root, folder, "package.json"), contents: '{ "type": "commonjs" }\n' };
-    return [...(await Promise.all(outputFiles.map(asCommonJs))), manifest, notices];
+    return [...(await asCommonJs(outputFiles, compact)), manifest, notices];
   }
   const ownPath = (source) =>
     source.includes("node_modules/") ? undefined : posix.join(folder, source).replace("/dist/", "/src/");
@@ -136,29 +138,6 @@ async function bundleCommand(root, { name, home, isServer = false, isCommonJs = 
     }),
     notices,
   ];
-}
-
-// Most commands use none of these, and each takes a few milliseconds to load. So `require` returns a stand-in, which
-// loads the module when one of its members is first read, and from then on inherits from it.
-const rarelyUsed =
-  /^(node:)?(child_process|dns|fs\/promises|readline(\/promises)?|stream\/web|worker_threads|zlib|@node-rs\/crc32)$/;
-const requireOnUse = `require = ((load) => (name) => {
-  if (!${rarelyUsed}.test(name)) return load(name);
-  const standIn = Object.create(new Proxy({}, { get: (_, key) => key === "__esModule" ? undefined : Object.setPrototypeOf(standIn, load(name))[key] }));
-  return standIn;
-})(require);`;
-
-/** A second pass, because esbuild splits only ES modules. */
-async function asCommonJs({ path, contents }) {
-  const { code } = await transform(contents, {
-    ...compact,
-    format: "cjs",
-    target: "node26",
-    supported: { "dynamic-import": false },
-    define: { "import.meta.url": "importMetaUrl" },
-    banner: `"use strict"; const importMetaUrl = require("node:url").pathToFileURL(__filename).href; ${requireOnUse}`,
-  });
-  return { path, contents: code };
 }
 
 export function licenses(root, inputs) {

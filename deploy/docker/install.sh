@@ -21,6 +21,9 @@ node -p 'Object.entries(require("./package.json").bin).join("\n")' | while IFS=,
   [ -e "bytecode/$command" ] || ln -s quorumfs-server "bytecode/$command"
   NODE_OPTIONS=--require=/opt/quorumfs/deploy/docker/bytecode.cjs "$script" --help > /dev/null
 done
+# `quorumfs` loads each of its shared files only when it is used, so `--help` has cached few of them.
+node --require ./deploy/docker/bytecode.cjs -e '
+  for (const file of fs.globSync("packages/cli/dist/bundle/chunk-*.js")) require(`./${file}`)' quorumfs
 # Not a command, so the loop leaves it out. It loads the roles from the same files.
 ln -s quorumfs-server bytecode/quorumfs-storage
 

@@ -2,7 +2,7 @@ import { isatty } from "node:tty";
 import { connect } from "@quorumfs/client";
 import { installedVersion, openFilesMax, systemClock, tidyEnvironment } from "@quorumfs/platform";
 import { openTracing, type Tracing } from "@quorumfs/service/tracing";
-import { tuneHeap } from "./adapters/heap.js";
+import { tuneHeapSoon } from "./adapters/heap.js";
 import { commandArguments } from "./adapters/mount-process.js";
 import { processTerminal } from "./adapters/terminal.js";
 import { textArguments } from "./adapters/text-arguments.js";
@@ -14,6 +14,8 @@ tidyEnvironment(process.env);
 
 // Most operations in flight finish within this time, which avoids an unknown outcome.
 const graceMs = 500;
+// For a command that does not connect.
+const untunedMsMax = 1000;
 
 // On a signal, `stopping` keeps new work from starting; `graceMs` later, `interrupt` aborts the work in progress.
 const stopping = new AbortController();
@@ -51,7 +53,7 @@ void main(commandArguments(textArguments()));
 async function main(args: readonly string[]): Promise<void> {
   const version = installedVersion();
   const commands = await commandsFor(args);
-  tuneHeap("large transfers");
+  tuneHeapSoon(untunedMsMax);
   let tracing: Tracing | undefined;
 
   const exitCode = await runCommandLine({
@@ -65,7 +67,9 @@ async function main(args: readonly string[]): Promise<void> {
     filesMax: openFilesMax(),
     connectTo: async (options) => {
       tracing ??= await openTracing({ environment: process.env, serviceName: "quorumfs", version });
-      return connect({ ...options, tracer: tracing.tracer });
+      const client = await connect({ ...options, tracer: tracing.tracer });
+      tuneHeapSoon();
+      return client;
     },
     stopping: stopping.signal,
     signal: interrupt.signal,

@@ -81,3 +81,14 @@ test("a start loads none of the large parts of Node.js that few commands need", 
   expect(loaded).toContain("NativeModule net");
   expect(loaded).not.toMatch(/deps\/undici|NativeModule (child_process|zlib|stream\/web)/);
 });
+
+test("each shared file can be the first that is loaded, as when the image caches their bytecode", () => {
+  const script = `
+    const files = fs.globSync("packages/cli/dist/bundle/chunk-*.js");
+    for (const file of files) {
+      for (const loaded of Object.keys(require.cache)) if (loaded.includes("bundle")) delete require.cache[loaded];
+      require("./" + file);
+    }
+    files.length`;
+  expect(Number(execFileSync(process.execPath, ["-p", script], { cwd: scratch.path, env: {} }))).toBeGreaterThan(20);
+});

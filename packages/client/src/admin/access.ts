@@ -128,15 +128,14 @@ export interface Access {
 
 export function accessOf(deps: RevocationDeps): Access {
   const { control } = deps;
-  const service = IdentityServiceService;
   const list = async (kind: string, options: OperationOptions = {}) => {
-    const { documents } = await control.ask(service.listAccessDocuments, {}, options);
+    const { documents } = await control.ask(IdentityServiceService.listAccessDocuments, {}, options);
     return documents.filter((document) => document.kind === kind);
   };
   const set = async (document: { kind: string; name: string; text: string }, options: SetDocumentOptions = {}) => {
     const request = { document, dryRun: options.dryRun ?? false };
     const call = { ...options, title: `the change of ${document.kind} ${document.name}`, isIdempotent: true };
-    return (await changeAtLeader(control, service.setAccessDocument, request, call)).changed;
+    return (await changeAtLeader(control, IdentityServiceService.setAccessDocument, request, call)).changed;
   };
   return {
     policies: async (options) => (await list("policy", options)).map(({ name, text }) => ({ name, policy: text })),
@@ -149,19 +148,24 @@ export function accessOf(deps: RevocationDeps): Access {
     setGroup: (name, { allow = [], policies = [], disabled }, options) =>
       set({ kind: "group", name, text: JSON.stringify({ rules: allow, policies, disabled } satisfies Group) }, options),
     deleteGroup: (name, options) => set({ kind: "group", name, text: "" }, options),
-    appliedFiles: async (options = {}) => (await control.ask(service.listAppliedFiles, {}, options)).files,
+    appliedFiles: async (options = {}) =>
+      (await control.ask(IdentityServiceService.listAppliedFiles, {}, options)).files,
     async setAppliedFile(given, { replaces, ...options }) {
       const file = given && { ...given, buckets: [...given.buckets], grants: [...given.grants] };
-      await control.ask(service.setAppliedFile, { file, replaces: [...replaces] }, options);
+      await control.ask(IdentityServiceService.setAppliedFile, { file, replaces: [...replaces] }, options);
     },
     async check({ who, action, resource = "", context = {} }, options = {}) {
       const [bucket = "", ...path] = resource.split("/");
       const request = { who, action, bucket, path: path.join("/"), context: new Map(Object.entries(context)) };
-      const { allowed, reason, statement } = await control.ask(service.checkAccess, request, options);
+      const { allowed, reason, statement } = await control.ask(IdentityServiceService.checkAccess, request, options);
       return { allowed, reason, ...(statement !== "" && { statement }) };
     },
     async reach(bucket, options = {}) {
-      const { entries } = await control.ask(service.listBucketAccess, { bucket: checkBucketName(bucket) }, options);
+      const { entries } = await control.ask(
+        IdentityServiceService.listBucketAccess,
+        { bucket: checkBucketName(bucket) },
+        options,
+      );
       return entries.map(({ who, rules, sources, restricted }) => ({ who, allow: rules, sources, restricted }));
     },
     async revokeSessions(target, options = {}) {

@@ -22,7 +22,6 @@ type Shares = Record<Holder | "waiting", number>;
 /** Chunks may exceed their files by this fraction without counting as surplus, since manifests have pages. */
 const surplusMin = 0.01;
 const allCurrent: Shares = { current: 1, versions: 0, snapshots: 0, waiting: 0 };
-const noChunks = ChunkSpace.create();
 
 /** @param options.isComplete all DataNodes have answered */
 export function addUpSpace(
@@ -54,7 +53,7 @@ function sharesOf(
   { replicas, isComplete }: { readonly replicas: number; readonly isComplete: boolean },
 ): Shares {
   if (onNodes.every(({ name }) => name === "")) return { ...allCurrent, current: 0, waiting: 1 };
-  const stored = sum(onNodes, ({ chunks = noChunks }) => chunks.copyBytes + chunks.codedBytes * replicas);
+  const stored = sum(onNodes, ({ chunks = ChunkSpace.create() }) => chunks.copyBytes + chunks.codedBytes * replicas);
   const namedBy = (holder: Holder) =>
     Math.max(
       0,
@@ -132,7 +131,7 @@ function smallFilesOf(bucket: BucketContent): Holding {
   return { id: bucket.id, name: bucket.name, parts, uploadsExpireAt: undefined, freedAt: undefined };
 }
 
-function chunksOf({ id, name, chunks = noChunks }: BucketContent, shares = allCurrent): Holding {
+function chunksOf({ id, name, chunks = ChunkSpace.create() }: BucketContent, shares = allCurrent): Holding {
   const of = (part: keyof Shares) => Math.round(chunks.keptBytes * shares[part]);
   const parts = {
     current: of("current"),

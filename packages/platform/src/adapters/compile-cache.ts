@@ -23,6 +23,7 @@ if (!isCacheGiven && isOwner) {
   setTimeout(flushCompileCache, flushAfterMs).unref();
 }
 
+const ownFolder = fileURLToPath(new URL(".", import.meta.url));
 const modules = new Map<string, { exports: unknown }>();
 const requireUncached = createRequire(import.meta.url);
 
@@ -35,9 +36,14 @@ export function requireCached(name: string): unknown {
   let module = modules.get(name);
   if (!module) {
     modules.set(name, (module = { exports: {} }));
-    const path = fileURLToPath(new URL(name, import.meta.url));
-    const script = compile(path);
-    (script.runInThisContext() as (...args: unknown[]) => void)(module, requireCached, path);
+    const path = ownFolder + name.slice("./".length);
+    try {
+      (compile(path).runInThisContext() as (...args: unknown[]) => void)(module, requireCached, path);
+    } catch (thrown) {
+      // As in Node.js, the next caller gets the error too, and not half a module.
+      modules.delete(name);
+      throw thrown;
+    }
   }
   return module.exports;
 }

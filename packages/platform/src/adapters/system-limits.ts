@@ -2,7 +2,7 @@
  * What the system lets this process use. Node.js looks only at the process's own control group, but systemd slices and
  * LXC put their limits on groups above it.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { posix } from "node:path";
 
@@ -75,7 +75,8 @@ function groupsAbove(controller: "cpu" | "memory", read: ReadText): readonly str
 
 function readOrEmpty(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    // Most are missing, and an exception costs far more than a look.
+    return existsSync(path) ? readFileSync(path, "utf8") : "";
   } catch {
     return "";
   }

@@ -11,34 +11,29 @@
  */
 import { status as Status } from "@grpc/grpc-js";
 import { type CallOptions, type Duplex, type Method, type QuorumError } from "@quorumfs/core";
-import {
-  AccessServiceService,
-  ChunkServiceService,
-  ControlServiceService,
-  type FindLeaderResponse,
-  MaintenanceServiceService,
-} from "@quorumfs/proto";
+import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import type { KeepAlive } from "./keep-alive.js";
+import type { MethodPath } from "./method-path.js";
 import { fromStatus } from "./status.js";
 
 /** The streams that a method uses. One that has only a kept stream makes ordinary calls while that is not open. */
 type DirectStreams = "single" | "kept" | "both";
 
 /** By path. */
-export const directMethods: ReadonlyMap<string, DirectStreams> = new Map<string, DirectStreams>([
+export const directMethods: ReadonlyMap<string, DirectStreams> = new Map<MethodPath, DirectStreams>([
   // Large writes make these calls to several nodes when no lane (see `lane.ts`) carries them.
-  [ChunkServiceService.statChunks.path, "single"],
-  [ChunkServiceService.keepChunks.path, "single"],
+  ["/quorumfs.v1.ChunkService/StatChunks", "single"],
+  ["/quorumfs.v1.ChunkService/KeepChunks", "single"],
   // A copy makes this call for each chunk and replica.
-  [ChunkServiceService.copyChunk.path, "single"],
+  ["/quorumfs.v1.ChunkService/CopyChunk", "single"],
   // A read that has to assemble a chunk waits for this call.
-  [ChunkServiceService.findPieces.path, "single"],
+  ["/quorumfs.v1.ChunkService/FindPieces", "single"],
   // Leader elections wait for this call.
-  [ControlServiceService.controlVote.path, "both"],
+  ["/quorumfs.v1.ControlService/ControlVote", "both"],
   // Load balancers wait for this call.
-  [MaintenanceServiceService.checkHealth.path, "both"],
-  [ControlServiceService.findLeader.path, "kept"],
-  [AccessServiceService.listRevocations.path, "kept"],
+  ["/quorumfs.v1.MaintenanceService/CheckHealth", "both"],
+  ["/quorumfs.v1.ControlService/FindLeader", "kept"],
+  ["/quorumfs.v1.AccessService/ListRevocations", "kept"],
 ]);
 
 /** The polls before a stream is kept: more than most commands make, so that they are spared another connection. */
@@ -46,8 +41,12 @@ export const ordinaryPolls = 8;
 
 type AnyMethod = Method<unknown, unknown>;
 
+export function streamedPath(path: string): string {
+  return `${path}Repeatedly`;
+}
+
 export function streamedMethod(method: AnyMethod): AnyMethod {
-  return { ...method, path: `${method.path}Repeatedly`, requestStream: true, responseStream: true };
+  return { ...method, path: streamedPath(method.path), requestStream: true, responseStream: true };
 }
 
 interface DirectCallsOptions {

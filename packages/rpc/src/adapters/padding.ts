@@ -3,17 +3,16 @@
  * vouch for a machine that can neither store a file nor follow the cluster. So some of them are made larger than a packet.
  */
 import type { Clock, Method } from "@quorumfs/core";
-import { ClusterServiceService, ControlServiceService, MaintenanceServiceService } from "@quorumfs/proto";
 import { codecOf } from "./codec.js";
-import { streamedMethod } from "./direct-call.js";
+import { streamedPath } from "./direct-call.js";
+import type { MethodPath } from "./method-path.js";
 
-const polls: readonly Method<unknown, unknown>[] = [
-  ControlServiceService.controlVote,
-  MaintenanceServiceService.checkHealth,
+const heartbeat: MethodPath = "/quorumfs.v1.ClusterService/Heartbeat";
+const polls: readonly MethodPath[] = [
+  "/quorumfs.v1.ControlService/ControlVote",
+  "/quorumfs.v1.MaintenanceService/CheckHealth",
 ];
-const paddedPaths: ReadonlySet<string> = new Set(
-  [ClusterServiceService.heartbeat, ...polls, ...polls.map(streamedMethod)].map(({ path }) => path),
-);
+const paddedPaths: ReadonlySet<string> = new Set([heartbeat, ...polls, ...polls.map(streamedPath)]);
 const padEveryMs = 1000;
 /** Field 2047, with 2,048 bytes. No message has that field, so every receiver skips it. */
 const padding = Buffer.concat([Buffer.of(0xfa, 0x7f, 0x80, 0x10), Buffer.alloc(2048)]);

@@ -1,12 +1,12 @@
 import { type Duplex, noop } from "@quorumfs/core";
-import { ChunkServiceService } from "@quorumfs/proto";
 import { FrameWindow } from "../frame-window.js";
+import type { MethodPath } from "../method-path.js";
 import { type FramedSocket, frameKinds } from "./framed-socket.js";
 
 /** The calls that a bulk connection may carry. */
-export const bulkPaths: ReadonlySet<string> = new Set([
-  ChunkServiceService.writeChunk.path,
-  ChunkServiceService.readChunk.path,
+export const bulkPaths: ReadonlySet<string> = new Set<MethodPath>([
+  "/quorumfs.v1.ChunkService/WriteChunk",
+  "/quorumfs.v1.ChunkService/ReadChunk",
 ]);
 
 /** The name of the protocol in TLS, and the header by which a server offers it in its answers to gRPC calls. */
