@@ -6,7 +6,7 @@ type Group = (stage: Stage, sizes: Sizes, directory: string) => Promise<void>;
 
 export const groups = { files, s3, import: importing, backup, mount, site } satisfies Record<string, Group>;
 
-/** Our command line on our store, and the peers on MinIO. */
+/** Our command line on our store, and the peers on MinIO. Their downloads end with a sync, since ours are durable. */
 async function files(stage: Stage): Promise<void> {
   await stage.sh("mc mb ours/tree minio/by-mc minio/by-rclone minio/by-s5cmd");
   for (const tree of trees) {
@@ -20,9 +20,9 @@ async function files(stage: Stage): Promise<void> {
     await stage.time({ name: `sync, nothing changed: ${tree}`, commands: up });
     const down = {
       ours: `quorumfs sync tree/${tree} ./down/ours`,
-      mc: `mc mirror minio/by-mc/${tree} down/mc`,
-      rclone: `rclone sync minio:by-rclone/${tree} down/rclone`,
-      s5cmd: `s5cmd sync 's3://by-s5cmd/${tree}/*' down/s5cmd/`,
+      mc: `mc mirror minio/by-mc/${tree} down/mc; sync -f .`,
+      rclone: `rclone sync minio:by-rclone/${tree} down/rclone; sync -f .`,
+      s5cmd: `s5cmd sync 's3://by-s5cmd/${tree}/*' down/s5cmd/; sync -f .`,
     };
     await stage.time({ name: `sync down: ${tree}`, commands: down, check: `diff -r ${tree} down/ours; rm -r down` });
     for (const [verb, from, to] of [
