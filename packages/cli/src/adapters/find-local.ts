@@ -34,7 +34,7 @@ export async function* findLocal(
       return;
     case "directory":
       if (!options.recursive) throw invalidArgument(`${argument} is a directory; add -r to upload its files`);
-      yield* walkLocal({ root: argument, links, filter });
+      for await (const batch of walkLocal({ root: argument, links, filter })) yield* batch;
       return;
     case "pattern":
       yield* expand(argument, links === "follow", filter);

@@ -40,6 +40,8 @@ const rowBytes = rowEntries * entryBytes;
 // Four million entries, in at most 256 files of 768 KiB. A prime, because inode numbers come in aligned runs.
 const rowCount = 1_048_573;
 const rowsPerFile = 4096;
+/** A search reads this many rows at once, since the next files usually have the next inodes. */
+const rowsPerBlock = 64;
 
 /** Part of each checksum. Raise it if earlier releases have kept digests that cannot be trusted. */
 const rules = 2;
@@ -66,7 +68,9 @@ export class LocalDigests {
   #unsaved: { readonly row: number; readonly entry: Buffer }[] = [];
   /** Neighbouring files have neighbouring inodes, so one open file of the table is enough. */
   #open: { readonly index: number; readonly fd: number | undefined } | undefined;
-  readonly #row = Buffer.alloc(rowBytes);
+  readonly #block = Buffer.alloc(rowsPerBlock * rowBytes);
+  /** The first row of `#block`, if that has been read. */
+  #blockRow: number | undefined;
 
   constructor(options: LocalDigestsOptions) {
     const directory = cacheDirectory(options.environment);
@@ -79,10 +83,12 @@ export class LocalDigests {
     if (!this.#isTrusted(file)) return undefined;
     try {
       const { row, tag } = placeOf(file);
-      const at = this.#read(row) ? this.#offsetOf(tag) : undefined;
+      const rows = this.#blockWith(row);
+      const at = offsetOf(tag, rows, (row % rowsPerBlock) * rowBytes);
       if (at === undefined) return undefined;
-      const digest = this.#row.toString("hex", at, at + checksumAt);
-      return this.#row.toString("hex", at + checksumAt, at + tagAt) === checksumOf(file, digest) ? digest : undefined;
+      const entry = rows.toString("hex", at, at + tagAt);
+      const digest = entry.slice(0, 2 * checksumAt);
+      return entry.endsWith(checksumOf(file, digest)) ? digest : undefined;
     } catch {
       return undefined;
     }
@@ -111,6 +117,7 @@ export class LocalDigests {
   close(): void {
     const unsaved = this.#unsaved.sort((a, b) => a.row - b.row);
     this.#unsaved = [];
+    this.#blockRow = undefined;
     try {
       this.#closeFile();
       if (this.#directory === undefined || unsaved.length === 0) return;
@@ -123,28 +130,32 @@ export class LocalDigests {
   }
 
   #write(row: number, entry: Buffer): void {
-    const fd = this.#read(row, constants.O_RDWR | constants.O_CREAT);
+    const current = this.#block.subarray(0, rowBytes);
+    const fd = this.#read(row, current, constants.O_RDWR | constants.O_CREAT);
     if (fd === undefined) return;
     const anyOffset = (entry.readUInt8(checksumAt) % rowEntries) * entryBytes;
-    const at = this.#offsetOf(entry.readUInt32BE(tagAt)) ?? this.#offsetOf(0) ?? anyOffset;
+    const at = offsetOf(entry.readUInt32BE(tagAt), current) ?? offsetOf(0, current) ?? anyOffset;
     writeSync(fd, entry, 0, entryBytes, (row % rowsPerFile) * rowBytes + at);
   }
 
-  /** Fills `#row`. @returns its file, unless that is missing or unusable */
-  #read(row: number, flags: number = constants.O_RDONLY): number | undefined {
+  #blockWith(row: number): Buffer {
+    const first = row - (row % rowsPerBlock);
+    if (this.#blockRow !== first) this.#read(first, this.#block, constants.O_RDONLY);
+    this.#blockRow = first;
+    return this.#block;
+  }
+
+  /** Fills `rows` from `row` on. @returns their file, unless that is missing or unusable */
+  #read(row: number, rows: Buffer, flags: number): number | undefined {
     const index = Math.floor(row / rowsPerFile);
     if (this.#open?.index !== index) {
       this.#closeFile();
       this.#open = { index, fd: this.#directory ? openPrivate(join(this.#directory, `${index}`), flags) : undefined };
     }
     const { fd } = this.#open;
-    if (fd !== undefined) readSync(fd, this.#row.fill(0), 0, rowBytes, (row % rowsPerFile) * rowBytes);
+    rows.fill(0);
+    if (fd !== undefined) readSync(fd, rows, 0, rows.length, (row % rowsPerFile) * rowBytes);
     return fd;
-  }
-
-  #offsetOf(tag: number): number | undefined {
-    for (let at = 0; at < rowBytes; at += entryBytes) if (this.#row.readUInt32BE(at + tagAt) === tag) return at;
-    return undefined;
   }
 
   #closeFile(): void {
@@ -157,6 +168,12 @@ export class LocalDigests {
     if (changedMs % 1000 === 0) return false;
     return this.#trustedDevices.getOrInsertComputed(device, () => (this.#options.hasOwnCtime ?? hasOwnCtime)(path));
   }
+}
+
+/** Where the row that begins at `start` has the entry with this tag. */
+function offsetOf(tag: number, rows: Buffer, start = 0): number | undefined {
+  for (let at = start; at < start + rowBytes; at += entryBytes) if (rows.readUInt32BE(at + tagAt) === tag) return at;
+  return undefined;
 }
 
 function placeOf({ device, inode }: FileStamp): { readonly row: number; readonly tag: number } {

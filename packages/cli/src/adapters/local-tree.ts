@@ -1,10 +1,13 @@
 /**
  * Walks a directory in byte order of the paths, which is the order of listings, so that two trees can be compared while
  * both are being read. Holds the names of one directory per level, never the whole tree.
+ *
+ * Files come in batches, because passing one through the generators of all its ancestors costs more than its `stat`.
  */
+import { isUtf8 } from "node:buffer";
 import type { Dirent, Stats } from "node:fs";
 import { join } from "node:path";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { comparePaths, invalidArgument, QuorumError } from "@quorumfs/core";
 import { localError, quickFs } from "@quorumfs/platform";
 import type { Links, LocalEntry, LocalFile } from "../transfer/local-file.js";
 import type { PathFilter } from "../transfer/path-filter.js";
@@ -27,92 +30,85 @@ interface Directory {
 }
 
 interface Child {
-  /** The name, with a trailing slash for directories, so that sorting siblings gives the byte order of whole paths. */
-  readonly key: Buffer;
+  readonly path: string;
+  /** Relative to the root, and with a trailing slash for a directory, so that siblings sort as whole paths do. */
+  readonly relative: string;
   readonly isDirectory: boolean;
+  readonly hasValidName: boolean;
 }
 
+type Batches = AsyncGenerator<readonly LocalEntry[], void, undefined>;
+
 /** All files below a directory. @throws QuorumError if the directory itself cannot be read */
-export async function* walkLocal(walk: Walk): AsyncGenerator<LocalEntry, void, undefined> {
-  const rootStats = await tryStat(walk.root, quickFs.stat);
+export async function* walkLocal(walk: Walk): Batches {
+  const rootStats = await tryStat(walk.root);
   if (rootStats instanceof QuorumError) throw rootStats;
   yield* walkDirectory(walk, { path: walk.root, relative: "", identities: [identityOf(rootStats)] });
 }
 
-async function* walkDirectory(walk: Walk, directory: Directory): AsyncGenerator<LocalEntry, void, undefined> {
+async function* walkDirectory(walk: Walk, directory: Directory): Batches {
   const children = await childrenOf(walk, directory);
+  const statCall = walk.links === "follow" ? quickFs.stat : quickFs.lstat;
+  const withStats = (child: Child) =>
+    statCall(child.path).then(
+      (stats) => ({ child, stats }),
+      (error: unknown) => ({ child, stats: accessError(child.path, error) }),
+    );
   for (let at = 0; at < children.length; at += statsAtOnce) {
-    const batch = children.slice(at, at + statsAtOnce);
-    const statCalls = batch.map(async (child) => ({
-      child,
-      stats: await tryStat(pathOf(directory, child), statFor(walk)),
-    }));
-    for (const { child, stats } of await Promise.all(statCalls)) yield* entriesOf(walk, directory, child, stats);
+    let batch: LocalEntry[] = [];
+    for (const { child, stats } of await Promise.all(children.slice(at, at + statsAtOnce).map(withStats))) {
+      const { path, relative } = child;
+      if (!child.hasValidName) {
+        const problem = invalidArgument(`${path} cannot be stored: its name is not UTF-8`);
+        batch.push({ kind: "problem", relative: undefined, problem });
+      } else if (stats instanceof QuorumError) batch.push({ kind: "problem", relative, problem: stats });
+      else if (!child.isDirectory) batch.push(entryOf(child, stats));
+      else if (directory.identities.includes(identityOf(stats))) {
+        const problem = invalidArgument(`${path} is a symbolic link to a directory that contains it`);
+        batch.push({ kind: "problem", relative, problem });
+      } else {
+        if (batch.length > 0) yield batch;
+        batch = [];
+        try {
+          yield* walkDirectory(walk, { path, relative, identities: [...directory.identities, identityOf(stats)] });
+        } catch (error) {
+          batch.push({ kind: "problem", relative, problem: localError(`cannot read ${path}`, error) });
+        }
+      }
+    }
+    if (batch.length > 0) yield batch;
   }
 }
 
-async function childrenOf(walk: Walk, { path, relative }: Directory): Promise<readonly Child[]> {
+async function childrenOf(walk: Walk, directory: Directory): Promise<readonly Child[]> {
   let dirents: Dirent<Buffer>[];
   try {
-    dirents = await quickFs.entries(path);
+    dirents = await quickFs.entries(directory.path);
   } catch (error) {
-    throw localError(`cannot read ${path}`, error);
+    throw localError(`cannot read ${directory.path}`, error);
   }
+  // What `join` would put before each name.
+  const prefix = join(directory.path, "x").slice(0, -1);
   const children: Child[] = [];
   for (const entry of dirents) {
     const isLink = entry.isSymbolicLink();
     if (isLink && walk.links === "skip") continue;
-    const isDirectory =
-      entry.isDirectory() || (isLink && walk.links === "follow" && (await leadsToDirectory(path, entry)));
-    const name = relative + entry.name.toString("utf8");
-    if (!(isDirectory ? walk.filter.enters(`${name}/`) : walk.filter.accepts(name))) continue;
-    children.push({ key: isDirectory ? Buffer.concat([entry.name, slash]) : entry.name, isDirectory });
+    const name = entry.name.toString();
+    const path = prefix + name;
+    const isDirectory = entry.isDirectory() || (isLink && walk.links === "follow" && (await leadsToDirectory(path)));
+    const relative = directory.relative + name + (isDirectory ? "/" : "");
+    if (!(isDirectory ? walk.filter.enters(relative) : walk.filter.accepts(relative))) continue;
+    children.push({ path, relative, isDirectory, hasValidName: !name.includes("\uFFFD") || isUtf8(entry.name) });
   }
-  return children.sort((a, b) => Buffer.compare(a.key, b.key));
+  return children.sort((a, b) => comparePaths(a.relative, b.relative));
 }
 
-const slash = Buffer.from("/");
-
-async function leadsToDirectory(directory: string, { name }: Dirent<Buffer>): Promise<boolean> {
-  const stats = await tryStat(join(directory, name.toString("utf8")), quickFs.stat);
+async function leadsToDirectory(path: string): Promise<boolean> {
+  const stats = await tryStat(path);
   return !(stats instanceof QuorumError) && stats.isDirectory();
 }
 
-async function* entriesOf(
-  walk: Walk,
-  directory: Directory,
-  child: Child,
-  stats: Stats | QuorumError,
-): AsyncGenerator<LocalEntry, void, undefined> {
-  const path = pathOf(directory, child);
-  const relative = directory.relative + child.key.toString("utf8");
-  if (!Buffer.from(child.key.toString("utf8"), "utf8").equals(child.key)) {
-    yield {
-      kind: "problem",
-      relative: undefined,
-      problem: invalidArgument(`${path} cannot be stored: its name is not UTF-8`),
-    };
-  } else if (stats instanceof QuorumError) {
-    yield { kind: "problem", relative, problem: stats };
-  } else if (!child.isDirectory) {
-    yield entryOf({ path, relative }, stats);
-  } else if (directory.identities.includes(identityOf(stats))) {
-    yield {
-      kind: "problem",
-      relative,
-      problem: invalidArgument(`${path} is a symbolic link to a directory that contains it`),
-    };
-  } else {
-    const identities = [...directory.identities, identityOf(stats)];
-    try {
-      yield* walkDirectory(walk, { path, relative, identities });
-    } catch (error) {
-      yield { kind: "problem", relative, problem: localError(`cannot read ${path}`, error) };
-    }
-  }
-}
-
-function entryOf({ path, relative }: { path: string; relative: string }, stats: Stats): LocalEntry {
+function entryOf({ path, relative }: Child, stats: Stats): LocalEntry {
   if (stats.isFile()) return { kind: "file", file: localFileOf(path, relative, stats) };
   const isSpecial = !stats.isSymbolicLink();
   const reason = isSpecial ? "is not a regular file" : "is a symbolic link; add --links follow or --links skip";
@@ -124,21 +120,12 @@ export function localFileOf(path: string, relative: string, stats: Stats): Local
   return { path, relative, size: stats.isFile() ? stats.size : undefined, mode, modifiedMs, changedMs, device, inode };
 }
 
-async function tryStat(path: string, statCall: (path: string) => Promise<Stats>): Promise<Stats | QuorumError> {
-  try {
-    return await statCall(path);
-  } catch (error) {
-    return localError(`cannot access ${path}`, error);
-  }
+function tryStat(path: string): Promise<Stats | QuorumError> {
+  return quickFs.stat(path).catch((error: unknown) => accessError(path, error));
 }
 
-function statFor({ links }: Walk): (path: string) => Promise<Stats> {
-  return links === "follow" ? quickFs.stat : quickFs.lstat;
-}
-
-function pathOf(directory: Directory, { key, isDirectory }: Child): string {
-  const name = isDirectory ? key.subarray(0, -1) : key;
-  return join(directory.path, name.toString("utf8"));
+function accessError(path: string, cause: unknown): QuorumError {
+  return localError(`cannot access ${path}`, cause);
 }
 
 function identityOf({ dev, ino }: Stats): string {

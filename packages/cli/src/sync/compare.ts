@@ -7,7 +7,7 @@ import { notWhole } from "../transfer/judgement.js";
 import { directoryOf, isLocalPath, splitRemote } from "../transfer/remote-files.js";
 import { fileNamed } from "../transfer/search-remote.js";
 import type { Pair } from "./pairs.js";
-import { isMarkerOfDirectory, remoteTreeFile, requireFiles } from "./place.js";
+import { isMarkerOfDirectory, localTreeFile, remoteTreeFile, requireFiles } from "./place.js";
 import { type AttributePart, cannotCompare, differingParts } from "./same-attributes.js";
 import { areIdentical } from "./same-content.js";
 import type { Place, TreeFile } from "./tree.js";
@@ -64,7 +64,7 @@ export async function singleFile(context: Context, operand: string): Promise<Tre
   if (isLocalPath(operand)) {
     const stats = await statOf(operand);
     if (!stats) throw new QuorumError({ code: "not_found", message: `${operand} does not exist` });
-    return stats.isFile() ? { kind: "local", ...localFileOf(operand, relative, stats), size: stats.size } : undefined;
+    return stats.isFile() ? localTreeFile(localFileOf(operand, relative, stats)) : undefined;
   }
   const { bucket, rest } = splitRemote(operand);
   const prefix = directoryOf(rest);

@@ -12,35 +12,72 @@ export type Pair =
   /** Part of a tree could not be read. */
   | { readonly kind: "problem"; readonly problem: QuorumError };
 
-/** Compares two trees while both are being read; each comes in byte order. */
+/** Compares two trees while both are being read; each comes in byte order, in batches of any size. */
 export async function* pairsOf(
-  source: AsyncIterable<TreeEntry>,
-  target: AsyncIterable<TreeEntry>,
+  source: AsyncIterable<readonly TreeEntry[]>,
+  target: AsyncIterable<readonly TreeEntry[]>,
 ): AsyncGenerator<Pair, void, undefined> {
-  const sources = source[Symbol.asyncIterator]();
-  const targets = target[Symbol.asyncIterator]();
+  const [sources, targets] = [new TreeReader(source), new TreeReader(target)];
   try {
-    let [from, to] = await Promise.all([sources.next(), targets.next()]);
-    while (!from.done || !to.done) {
-      const order = from.done ? 1 : to.done ? -1 : compare(from.value, to.value);
-      const left = order <= 0 && !from.done ? from.value : undefined;
-      const right = order >= 0 && !to.done ? to.value : undefined;
-      yield* match(left, right);
-      [from, to] = await Promise.all([left ? sources.next() : from, right ? targets.next() : to]);
+    for (;;) {
+      if (sources.needsBatch || targets.needsBatch) await Promise.all([sources.fill(), targets.fill()]);
+      const [from, to] = [sources.next, targets.next];
+      if (!from && !to) return;
+      const order = from ? (to ? compare(from, to) : -1) : 1;
+      const pair = match(order <= 0 ? sources.take() : undefined, order >= 0 ? targets.take() : undefined);
+      if (pair) yield pair;
     }
   } finally {
-    await Promise.all([sources.return?.(), targets.return?.()]);
+    await Promise.all([sources.close(), targets.close()]);
   }
 }
 
-function* match(source: TreeEntry | undefined, target: TreeEntry | undefined): Generator<Pair, void, undefined> {
-  if (source?.kind === "problem") yield { kind: source.isSpecial ? "special" : "problem", problem: source.problem };
-  else if (target?.kind === "problem") {
-    if (source) yield { kind: "blocked", source: source.file, problem: target.problem };
+/** Hands out the entries of a tree one by one, and has to wait only between batches. */
+class TreeReader {
+  readonly #batches: AsyncIterator<readonly TreeEntry[], unknown>;
+  /** Undefined after the last one. */
+  #batch: readonly TreeEntry[] | undefined = [];
+  #at = 0;
+
+  constructor(batches: AsyncIterable<readonly TreeEntry[]>) {
+    this.#batches = batches[Symbol.asyncIterator]();
+  }
+
+  get needsBatch(): boolean {
+    return this.#at === this.#batch?.length;
+  }
+
+  /** After {@link fill}, undefined means that the tree has ended. */
+  get next(): TreeEntry | undefined {
+    return this.#batch?.[this.#at];
+  }
+
+  take(): TreeEntry | undefined {
+    return this.#batch?.[this.#at++];
+  }
+
+  async fill(): Promise<void> {
+    while (this.needsBatch) {
+      const step = await this.#batches.next();
+      this.#batch = step.done ? undefined : step.value;
+      this.#at = 0;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#batches.return?.();
+  }
+}
+
+function match(source: TreeEntry | undefined, target: TreeEntry | undefined): Pair | undefined {
+  if (source?.kind === "problem") return { kind: source.isSpecial ? "special" : "problem", problem: source.problem };
+  if (target?.kind === "problem") {
+    if (source) return { kind: "blocked", source: source.file, problem: target.problem };
     // Ignore a link or device in the target if no source file would replace it.
-    else if (target.problem.code !== "invalid_argument") yield { kind: "problem", problem: target.problem };
-  } else if (source) yield { kind: "pair", source: source.file, target: target?.file };
-  else if (target) yield { kind: "extra", target: target.file };
+    return target.problem.code === "invalid_argument" ? undefined : { kind: "problem", problem: target.problem };
+  }
+  if (source) return { kind: "pair", source: source.file, target: target?.file };
+  return target && { kind: "extra", target: target.file };
 }
 
 /**

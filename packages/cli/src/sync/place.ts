@@ -12,11 +12,14 @@ import {
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
-import type { Links } from "../transfer/local-file.js";
+import type { Links, LocalFile } from "../transfer/local-file.js";
 import { isValidLocalPath, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
 import { directoryOf, isLocalPath, noFilesFound, pastGaps, splitRemote } from "../transfer/remote-files.js";
 import type { Place, TreeEntry, TreeFile } from "./tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
+
+/** Divides a listing's page, so that no batch waits for the next one. */
+const batchFilesMax = 100;
 
 /**
  * Reads `./site`, `/srv/site`, `..` as local directories and everything else as `BUCKET/PREFIX`. Only the text decides,
@@ -81,30 +84,37 @@ async function requireNoDirectory({ bucket, prefix }: Place & { kind: "remote" }
   );
 }
 
-/** Lists the files of a place in byte order of their relative paths. */
+/** Lists the files of a place in byte order of their relative paths, in batches. */
 export async function* filesOf(
   context: Context,
   place: Place,
   { links, filter }: { readonly links: Links; readonly filter: PathFilter },
-): AsyncGenerator<TreeEntry, void, undefined> {
+): AsyncGenerator<readonly TreeEntry[], void, undefined> {
   if (place.kind === "remote") {
     const gaps = new ListingGaps();
     const options = { ...operationOptions(context), prefix: place.prefix, onGap: gaps.add };
+    const batch: TreeEntry[] = [];
     for await (const file of (await context.cluster()).list(place.bucket, options)) {
       if (file.kind !== "file") continue;
       const relative = file.path.slice(place.prefix.length);
       // Skip the directory marker of the place itself.
       if (relative === "" && plaintextSizeOf(file) === 0) continue;
-      if (filter.accepts(relative)) yield { kind: "file", file: remoteTreeFile(file, relative) };
+      if (filter.accepts(relative)) batch.push({ kind: "file", file: remoteTreeFile(file, relative) });
+      if (batch.length === batchFilesMax) yield batch.splice(0);
     }
-    for (const gap of gaps.all) yield { kind: "problem", relative: undefined, problem: gapError(place.bucket, [gap]) };
+    for (const gap of gaps.all)
+      batch.push({ kind: "problem", relative: undefined, problem: gapError(place.bucket, [gap]) });
+    yield batch;
     return;
   }
   if (!(await statOf(place.root))) return;
-  for await (const entry of walkLocal({ root: place.root, links, filter })) {
-    if (entry.kind === "problem") yield entry;
-    else yield { kind: "file", file: { kind: "local", ...entry.file, size: entry.file.size ?? 0 } };
-  }
+  for await (const batch of walkLocal({ root: place.root, links, filter }))
+    yield batch.map((entry) => (entry.kind === "problem" ? entry : { kind: "file", file: localTreeFile(entry.file) }));
+}
+
+export function localTreeFile(file: LocalFile): TreeFile {
+  const { path, relative, size = 0, mode, modifiedMs, changedMs, device, inode } = file;
+  return { kind: "local", path, relative, size, mode, modifiedMs, changedMs, device, inode };
 }
 
 export function remoteTreeFile(file: FileInfo, relative: string): TreeFile {

@@ -203,6 +203,16 @@ test("the cache has a fixed size: new entries push others out", () => {
   expect(find(inOneRow.slice(-1))).toEqual([sha256("old")]);
 });
 
+testOnLinux("files with neighbouring inodes are looked up with few reads", () => {
+  const first = local();
+  const files = Array.from({ length: 5000 }, (_, at) => ({ ...first, inode: first.inode + at }));
+  remember(files);
+  const reads = () => Number(/syscr: (\d+)/.exec(readFileSync("/proc/thread-self/io", "utf8"))[1]);
+  const before = reads();
+  expect(find(files)).toEqual(files.map(() => sha256("old")));
+  expect(reads() - before).toBeLessThan(500);
+});
+
 test("a long run saves as it goes", () => {
   const [file, digests] = [local(), cache()];
   for (let inode = 0; inode < 10_000; inode += 1) digests.reading({ ...file, inode }, -1)(sha256("old"));

@@ -452,10 +452,10 @@ describe("sync arguments", () => {
 });
 
 describe("pairing of source and target files", () => {
-  async function* tree(...names: readonly string[]): AsyncGenerator<TreeEntry> {
-    for (const relative of names) {
-      yield { kind: "file", file: { kind: "local", relative, path: relative, size: 0, mode: 0o644, modifiedMs: 0 } };
-    }
+  /** In batches of two, with an empty one before each. */
+  async function* tree(...names: readonly string[]): AsyncGenerator<TreeEntry[]> {
+    const entries = names.map((relative) => ({ kind: "file", file: { kind: "local", relative } }));
+    while (entries.length > 0) yield* [[], entries.splice(0, 2)];
   }
 
   it.each([
@@ -463,6 +463,7 @@ describe("pairing of source and target files", () => {
     [["a", "b"], [], "+a +b"],
     [[], ["a", "b"], "-a -b"],
     [["a", "c"], ["b", "c"], "+a -b =c"],
+    [["a", "b", "c", "e", "f"], ["b", "c", "d", "e"], "+a =b =c -d =e +f"],
     [["a.b", "a/b", "\u{ff5e}", "\u{1f600}"], ["a/b", "\u{1f600}"], "+a.b =a/b +\u{ff5e} =\u{1f600}"],
   ])("pairs %j with %j", async (source, target, expected) => {
     const found: string[] = [];
