@@ -212,7 +212,7 @@ async function withRun<Result>(
   { place: url, "s3-endpoint": endpoint, "s3-region": region }: Arguments,
   act: (run: BackupRun) => Promise<Result>,
 ): Promise<Result> {
-  const { parallel, timeoutMs } = config;
+  const { parallel, smallFilesAsOne, timeoutMs } = config;
   const [random, call] = [systemRandom(), { timeoutMs, signal }];
   const isS3 = url.startsWith("s3://");
   if (!isS3 && (url === "" || /^[^/]*:\//.test(url) || (endpoint ?? region) !== undefined)) {
@@ -235,7 +235,16 @@ async function withRun<Result>(
     return progressLine(meter.read(), columns - files.length) + files;
   });
   try {
-    return await act({ place, clock, random, reporter: reporterOf(printer), parallel, call, progress });
+    return await act({
+      place,
+      clock,
+      random,
+      reporter: reporterOf(printer),
+      parallel,
+      smallFilesAsOne,
+      call,
+      progress,
+    });
   } finally {
     endDisplay();
     place.close?.();

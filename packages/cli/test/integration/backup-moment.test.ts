@@ -166,6 +166,26 @@ test("a small bucket needs a snapshot only if it has changed, even if the first 
   expect(out).toContain("1 copied");
 });
 
+test("more small files than large ones are read at once, unless --parallel says how many", async () => {
+  await fs.buckets.create("mixed");
+  const fill = (name, bytes) => Array.from({ length: 20 }, (_, at) => fs.put(name + at, Buffer.alloc(bytes)));
+  await Promise.all([...fill("mixed/small", 10), ...fill("mixed/large", 140_000)]);
+  const peaksOf = async (flags: string) => {
+    const [running, peaks] = [new Set(), { small: 0, large: 0 }];
+    await backup(`create mixed ${flags}`, (client) => {
+      const read = client.read.bind(client);
+      client.read = (name, options) => {
+        const kind = name.includes("/small") ? "small" : "large";
+        peaks[kind] = Math.max(peaks[kind], running.add(name).size);
+        return read(name, options).finally(() => running.delete(name));
+      };
+    });
+    return peaks;
+  };
+  expect(await peaksOf("--full")).toEqual({ small: 20, large: 16 });
+  expect(await peaksOf("--full --parallel 2")).toEqual({ small: 2, large: 2 });
+});
+
 test("a bucket with a long name has its moment too", async () => {
   const name = "a".repeat(53);
   await fs.buckets.create(name);

@@ -10,6 +10,7 @@ import {
   countText,
   gapError,
   hasEnvelope,
+  inlineBytesMax,
   isContentHash,
   ListingGaps,
   QuorumError,
@@ -20,12 +21,13 @@ import { ciphertextSizeOf, crc32, downloading, hashed, streamingHash } from "@qu
 import { hiddenAttributesAdvice } from "../hidden-attributes.js";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
-import { type Entry, historiesOf, type History, packBytesMax, type Page, type SavedBucket, totalOf } from "./format.js";
+import { EarlierIndex } from "./earlier-index.js";
+import { type Entry, type History, packBytesMax, type Page, type SavedBucket, totalOf } from "./format.js";
 import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import type { Lock } from "./lock.js";
 import { hasOwnPacks, packsAtOnce, PackWriter } from "./pack-writer.js";
 import { corruptError, type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
-import { type BackupRun, countSkipped, Cursor } from "./run.js";
+import { type BackupRun, countSkipped } from "./run.js";
 import type { ContentKey } from "./sealed-content.js";
 
 // A page ends at a path whose hash is a multiple of this, so a new file changes one page and does not shift the others.
@@ -78,7 +80,6 @@ export class Copier {
   readonly #deps: CopierDeps;
   readonly #memory = new Semaphore({ unitsMax: packsAtOnce * packBytesMax });
   readonly #turn = new Semaphore({ unitsMax: 1 });
-  readonly #intactPages = new Set<string>();
   #checkpointAtMs = -Infinity;
 
   constructor(deps: CopierDeps) {
@@ -101,11 +102,11 @@ export class Copier {
     const { run, cluster } = this.#deps;
     const files = totalOf(pages, "files");
     if (files > relistedFilesMax) return undefined;
-    const saved = await Array.fromAsync(this.#entriesOf(pages));
+    const saved = (await Array.fromAsync(this.#entriesOf(pages))).flat();
     if (saved.length < files || saved.some(({ lacksAttributes }) => lacksAttributes)) return undefined;
     const isListedAsSaved = async (): Promise<boolean> => {
       let count = 0;
-      for await (const batch of this.#batches(listHistories(cluster, info, run.call), saved)) {
+      for await (const batch of this.#batches(listHistories(cluster, info, run.call), [saved])) {
         const isReusable = this.#reuseTest(batch);
         for (const { file, stored } of batch) {
           if (!isReusable(stored) || JSON.stringify(entryOf(file, stored)) !== JSON.stringify(saved[count]))
@@ -148,10 +149,10 @@ export class Copier {
       incomplete += entries.filter(({ lacksAttributes, error }) => lacksAttributes && error === undefined).length;
       this.#noteFeatures(entries);
       if (entries.length === 0) continue;
-      const page = await repository.writePage(entries, this.#intactPages);
+      const page = await repository.writePage(entries);
       pages.push(page);
       if (this.copied === copiedBefore || run.clock.nowMs() - this.#checkpointAtMs < checkpointEveryMs) continue;
-      // The pages may overlap; a cursor skips repeated paths.
+      // The pages may overlap; their reader skips repeated paths.
       indexes.set(bucket, [...pages, ...earlierPages.filter(({ last }) => comparePaths(last, page.last) > 0)]);
       await repository.writeCheckpoint([...indexes].map(([name, bucketPages]) => ({ name, pages: bucketPages })));
       this.#checkpointAtMs = run.clock.nowMs();
@@ -176,16 +177,17 @@ export class Copier {
 
   async *#batches(
     histories: AsyncIterable<History<ListedFile>>,
-    earlierEntries: AsyncIterable<Entry> | Iterable<Entry>,
+    earlierPages: AsyncIterable<readonly Entry[]> | Iterable<readonly Entry[]>,
   ): AsyncGenerator<readonly Candidate[]> {
     const { packs, key } = this.#deps;
-    const cursor = new Cursor(historiesOf(earlierEntries));
+    const index = new EarlierIndex(earlierPages);
     let [batch, textBytes, copyBytes]: [Candidate[], number, number] = [[], 0, 0];
     const isIntact = ({ error, content }: Entry): boolean =>
       error === undefined && content.every(({ pack, offset, length }) => offset + length <= (packs.get(pack) ?? 0));
     for await (const { path, versions } of histories) {
-      const entries = (await cursor.find(path))?.versions.filter(isIntact);
-      const byEtag = new Map(entries?.map((entry) => [entry.etag, entry]));
+      if (index.endsBefore(path)) await index.advanceTo(path);
+      const entries = index.versionsOf(path).filter(isIntact);
+      const byEtag = new Map(entries.map((entry) => [entry.etag, entry]));
       for (const file of versions) {
         const earlier = file.isDeleteMarker ? noContent : byEtag.get(file.etag);
         const needsKey = this.#keyFor(file) !== undefined;
@@ -205,13 +207,11 @@ export class Copier {
     yield batch;
   }
 
-  /** The entries of earlier pages. A damaged page is skipped, so its files are copied again. */
-  async *#entriesOf(pages: readonly Page[]): AsyncGenerator<Entry> {
+  /** The entries of each earlier page. A damaged page is skipped, so its files are copied again. */
+  async *#entriesOf(pages: readonly Page[]): AsyncGenerator<readonly Entry[]> {
     for (const page of pages) {
       const entries = await this.#deps.repository.readPage(page).catch(rethrowUnlessCorrupt);
-      if (entries instanceof QuorumError) continue;
-      this.#intactPages.add(page.id);
-      yield* entries;
+      if (!(entries instanceof QuorumError)) yield entries;
     }
   }
 
@@ -219,10 +219,10 @@ export class Copier {
   #reuseTest(batch: readonly Candidate[]): (stored: StoredContent | undefined) => stored is StoredContent {
     const { packs } = this.#deps;
     const usedBytesByPack = new Map<string, number>();
-    for (const { pack, length } of batch.flatMap(({ stored }) => stored?.content ?? [])) {
-      usedBytesByPack.set(pack, (usedBytesByPack.get(pack) ?? 0) + length);
-    }
-    for (const pack of batch.flatMap(({ exposedIn }) => exposedIn)) usedBytesByPack.delete(pack);
+    for (const { stored } of batch)
+      for (const { pack, length } of stored?.content ?? [])
+        usedBytesByPack.set(pack, (usedBytesByPack.get(pack) ?? 0) + length);
+    for (const { exposedIn } of batch) for (const pack of exposedIn) usedBytesByPack.delete(pack);
     const isMostlyUsed = (pack: string): boolean => 2 * (usedBytesByPack.get(pack) ?? 0) >= (packs.get(pack) ?? 0);
     return (stored): stored is StoredContent => stored?.content.every(({ pack }) => isMostlyUsed(pack)) === true;
   }
@@ -231,11 +231,21 @@ export class Copier {
     const { run } = this.#deps;
     const isReusable = this.#reuseTest(batch);
     const entries = new Array<Entry | undefined>(batch.length);
-    await inParallel(batch.entries(), run, async ([index, { file, stored }]) => {
-      const isReused = isReusable(stored);
-      if (isReused) countSkipped(run, file.size);
-      entries[index] = isReused ? entryOf(file, stored) : await this.#copy(info, file, stored);
-    });
+    const small: [number, Candidate][] = [];
+    const large: [number, Candidate][] = [];
+    for (const [index, candidate] of batch.entries()) {
+      const { file, stored } = candidate;
+      if (isReusable(stored)) {
+        countSkipped(run, file.size);
+        entries[index] = entryOf(file, stored);
+      } else (file.size <= inlineBytesMax ? small : large).push([index, candidate]);
+    }
+    run.call.signal.throwIfAborted();
+    const copy = async ([index, { file, stored }]: [number, Candidate]): Promise<void> => {
+      entries[index] = await this.#copy(info, file, stored);
+    };
+    await inParallel(small, { ...run, parallel: run.parallel * (run.smallFilesAsOne ?? 1) }, copy);
+    await inParallel(large, run, copy);
     await this.writer.flush();
     return entries.filter((entry) => entry !== undefined);
   }
@@ -296,7 +306,12 @@ function entryOf(file: ListedFile, stored: StoredContent): Entry {
   const { path, size, etag, version, modifiedAt, attributes, versionId, isDeleteMarker, lock } = file;
   const retention = lock?.retention && { mode: lock.retention.mode, until: lock.retention.until.toISOString() };
   return {
-    ...{ path, size, etag, version, modifiedAt: modifiedAt.toISOString(), attributes },
+    path,
+    size,
+    etag,
+    version,
+    modifiedAt: modifiedAt.toISOString(),
+    attributes,
     ...(file.hasHiddenAttributes && { lacksAttributes: true }),
     sha256: stored.sha256,
     content: stored.content,

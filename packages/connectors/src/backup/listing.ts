@@ -15,12 +15,15 @@ export async function* listHistories(
   { name, versioning }: Pick<BucketInfo, "name" | "versioning">,
   options: ListOptions,
 ): AsyncGenerator<History<ListedFile>> {
-  async function* listFiles(): AsyncGenerator<ListedFile> {
-    for await (const entry of versioning ? cluster.versions(name, options) : cluster.list(name, options)) {
-      if (entry.kind !== "prefix") yield entry;
-    }
+  if (!versioning) {
+    for await (const file of cluster.list(name, options))
+      if (file.kind !== "prefix") yield { path: file.path, versions: [file] };
+    return;
   }
-  for await (const { path, versions } of historiesOf(listFiles())) yield { path, versions: versions.toReversed() };
+  async function* listVersions(): AsyncGenerator<ListedFile> {
+    for await (const entry of cluster.versions(name, options)) if (entry.kind !== "prefix") yield entry;
+  }
+  for await (const { path, versions } of historiesOf(listVersions())) yield { path, versions: versions.toReversed() };
 }
 
 /**
@@ -32,7 +35,12 @@ export async function* listHistoriesAt(
   { readAs, ...bucket }: Pick<BucketInfo, "name" | "versioning"> & { readonly readAs: string },
   options: ListOptions,
 ): AsyncGenerator<History<ListedFile>> {
-  const histories = bucket.versioning ? listHistories(cluster, bucket, options) : historiesOf<ListedFile>([]);
+  if (!bucket.versioning) {
+    for await (const file of cluster.list(readAs, options))
+      if (file.kind !== "prefix") yield { path: file.path, versions: [inSnapshot(file)] };
+    return;
+  }
+  const histories = listHistories(cluster, bucket, options);
   async function historyUpTo(file: ListedFile, versions: readonly ListedFile[]): Promise<ListedFile[]> {
     const isAlike = ({ etag, modifiedAt }: ListedFile) =>
       etag === file.etag && modifiedAt.getTime() === file.modifiedAt.getTime();
@@ -49,11 +57,14 @@ export async function* listHistoriesAt(
     return [...older, { ...file, versionId, ...(lock && { lock }) }];
   }
   const rows = sideBySide([histories, listHistories(cluster, { name: readAs }, options)], ({ path }) => path);
-  for await (const [path, [live, inSnapshot]] of rows) {
-    const [versions, file] = [live?.versions ?? [], inSnapshot?.versions[0]];
-    const shown = file && ({ ...file, isInSnapshot: true } as const);
+  for await (const [path, [live, shown]] of rows) {
+    const [versions, file] = [live?.versions ?? [], shown?.versions[0]];
     const deleted = versions.slice(0, versions.findLastIndex(({ isDeleteMarker }) => isDeleteMarker) + 1);
-    if (shown) yield { path, versions: bucket.versioning ? await historyUpTo(shown, versions) : [shown] };
+    if (file) yield { path, versions: await historyUpTo(inSnapshot(file), versions) };
     else if (deleted.length > 0) yield { path, versions: deleted };
   }
+}
+
+function inSnapshot(file: FileInfo): ListedFile {
+  return { isInSnapshot: true, ...file };
 }

@@ -64,6 +64,8 @@ export class Repository {
   /** Tells this backup from another at the same path. Undefined until {@link identify} has given it one. */
   readonly id: string | undefined;
   readonly #place: Place;
+  /** The ids of the intact pages that have been read, by the SHA-256 of their text. */
+  readonly #readPages = new Map<string, string>();
 
   private constructor(place: Place, id?: string) {
     this.id = id;
@@ -154,15 +156,21 @@ export class Repository {
   }
 
   async readPage({ id }: Page): Promise<Entry[]> {
-    const text = gunzipSync(await this.#read(pageName(id), id)).toString();
-    return text.split("\n").flatMap((line) => (line === "" ? [] : [JSON.parse(line) as Entry]));
+    const text = gunzipSync(await this.#read(pageName(id), id));
+    this.#readPages.set(sha256(text), id);
+    const lines = text.toString().split("\n");
+    return lines.filter((line) => line !== "").map((line) => JSON.parse(line) as Entry);
   }
 
-  /** @param intact ids of pages that need not be written again */
-  async writePage(entries: readonly Entry[], intact: ReadonlySet<string>): Promise<Page> {
-    const compressed = gzipSync(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(""));
-    const id = sha256(compressed);
-    if (!intact.has(id)) await this.#place.write(pageName(id), compressed);
+  /** A page that {@link readPage} has read is neither compressed nor written again. The caller must hold a lock. */
+  async writePage(entries: readonly Entry[]): Promise<Page> {
+    const text = Buffer.from(entries.map((entry) => `${JSON.stringify(entry)}\n`).join(""));
+    let id = this.#readPages.get(sha256(text));
+    if (id === undefined) {
+      const compressed = gzipSync(text);
+      id = sha256(compressed);
+      await this.#place.write(pageName(id), compressed);
+    }
     const bytes = entries.reduce((sum, { size }) => sum + size, 0);
     return { id, first: entries[0]?.path ?? "", last: entries.at(-1)?.path ?? "", files: entries.length, bytes };
   }

@@ -10,6 +10,8 @@ export interface BackupRun {
   readonly reporter: Reporter;
   /** Files to work on at once. */
   readonly parallel: number;
+  /** How many small files count as one of `parallel` when they are read from the cluster. Default: 1. */
+  readonly smallFilesAsOne?: number | undefined;
   /** Options for each cluster operation. The signal also ends the run. */
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
   /** Updated as the run goes on. `bytes` includes `skippedBytes`, which did not have to be transferred. */
