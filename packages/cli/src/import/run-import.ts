@@ -75,6 +75,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,
+    smallFilesAsOne: config.smallFilesAsOne,
     call,
     stopping,
     clock,

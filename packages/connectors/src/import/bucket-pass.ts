@@ -1,5 +1,5 @@
 /** Walks through the listings of both sides together, and hands each key's histories to a task. */
-import { comparePaths, KeyedQueue, QuorumError } from "@quorumfs/core";
+import { comparePaths, inlineBytesMax, KeyedQueue, QuorumError, Semaphore } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { pairedHistories, withHistories } from "../history/walk.js";
 import { History } from "../history/history.js";
@@ -24,6 +24,8 @@ export interface BucketPass extends Encryptors {
   readonly verdicts: Verdicts;
   /** Keys to work on at once. */
   readonly parallel: number;
+  /** How many keys with only small versions count as one of `parallel`. The cluster serves those in batches. */
+  readonly smallFilesAsOne: number;
   /** Once it is aborted, no further key is begun. */
   readonly stopping: AbortSignal;
   /** Reports a version, or a whole key, that is not in the cluster as it is in the source. */
@@ -52,7 +54,9 @@ export async function reportLosses(
 
 /** A task that throws fails only its key. If a listing fails, the pass does. */
 export async function forEachKey(pass: BucketPass, task: (histories: Histories) => Promise<void>): Promise<void> {
-  const { source, target, parallel, stopping, fail } = pass;
+  const { source, target, smallFilesAsOne, stopping, fail } = pass;
+  const parallel = pass.parallel * smallFilesAsOne;
+  const slots = new Semaphore({ unitsMax: parallel });
   const turns = new KeyedQueue();
   /** The other keys have no place in the order of the listing. */
   async function* storable(): AsyncGenerator<SourceVersion> {
@@ -85,9 +89,16 @@ export async function forEachKey(pass: BucketPass, task: (histories: Histories) 
       await using found = isInOrder ? undefined : await target.history(key);
       await task({ source: versions, copies: found ?? copies ?? new History(key) });
     };
-    await turns.run(key, run).catch(async (thrown: unknown) => {
+    const isSmall = versions?.inMemory?.every(({ size }) => size <= inlineBytesMax);
+    const release = await slots.acquire(isSmall ? 1 : smallFilesAsOne);
+    try {
+      stopping.throwIfAborted();
+      await turns.run(key, run);
+    } catch (thrown) {
       if (!stopping.aborted) await fail({ key }, QuorumError.from(thrown).message);
-    });
+    } finally {
+      release();
+    }
   });
   stopping.throwIfAborted();
 }

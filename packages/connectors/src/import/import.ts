@@ -66,6 +66,8 @@ export interface ImportOptions {
   readonly skipsUnreadable: boolean;
   readonly acceptsDamage: boolean;
   readonly parallel: number;
+  /** How many small objects count as one of `parallel`. Default: 1. */
+  readonly smallFilesAsOne?: number | undefined;
   readonly call: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly stopping: AbortSignal;
   readonly clock: Clock;
@@ -277,7 +279,8 @@ export class Import {
     { plan, listed }: Selection,
     walk: (pass: BucketPass, bucket: PlannedBucket) => Promise<void>,
   ): Promise<void> {
-    const { source: store, cluster, random, call, parallel, stopping, kms, verdicts, onEvent } = this.#options;
+    const { source: store, cluster, random, call, stopping, kms, verdicts, onEvent } = this.#options;
+    const { parallel, smallFilesAsOne = 1 } = this.#options;
     const encryptors = { hasNamedKeys: kms !== undefined, areDisksEncrypted: cluster.buckets.areEncrypted() };
     for (const bucket of plan.buckets) {
       const { name, versioning, objectLock: hasObjectLock } = bucket;
@@ -314,7 +317,19 @@ export class Import {
       const fail: BucketPass["fail"] = (what, message) => lose(what, [{ part: "content", message }]);
       try {
         await walk(
-          { source, target, ...encryptors, verdicts, parallel, stopping, fail, lose, hasFailed, remark },
+          {
+            source,
+            target,
+            ...encryptors,
+            verdicts,
+            parallel,
+            smallFilesAsOne,
+            stopping,
+            fail,
+            lose,
+            hasFailed,
+            remark,
+          },
           bucket,
         );
       } finally {

@@ -226,11 +226,15 @@ export function documentIn(body: Buffer): XmlElement | undefined {
 }
 
 export function childrenOf(parent: XmlElement | undefined, name: string): XmlElement[] {
-  return (parent?.children ?? []).filter((child) => child instanceof XmlElement).filter((child) => child.name === name);
+  return parent?.children.filter((child) => isElement(child, name)) ?? [];
 }
 
 export function textOf(parent: XmlElement | undefined, name: string): string {
-  return childrenOf(parent, name)[0]?.text ?? "";
+  return parent?.children.find((child) => isElement(child, name))?.text ?? "";
+}
+
+function isElement(node: unknown, name: string): node is XmlElement {
+  return node instanceof XmlElement && node.name === name;
 }
 
 /** Node.js sends each character of a header as one byte. */
