@@ -469,7 +469,7 @@ export class Client implements QuorumFs {
       );
       return listing.run();
     };
-    for await (const page of prefetchedPages(fetch, checkPrefix(options.after ?? ""))) {
+    for await (const page of prefetchedPages(fetch, checkPrefix(options.after ?? ""), this.#deps.clock)) {
       gaps.report(page);
       // `yield*` would wrap every entry in more promises.
       for (const entry of entriesOf(bucket, page)) yield entry;

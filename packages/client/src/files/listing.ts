@@ -1,4 +1,4 @@
-import { ListingGaps, noop } from "@quorumfs/core";
+import { type Clock, ListingGaps, noop } from "@quorumfs/core";
 import type { ListResponse } from "@quorumfs/proto";
 import type { ListOptions } from "../options.js";
 
@@ -20,6 +20,7 @@ export function gapReports({ onGap }: Pick<ListOptions, "onGap">) {
 export async function* prefetchedPages(
   fetch: (after: string) => Promise<ListResponse>,
   start: string,
+  clock: Pick<Clock, "endOfTurn">,
 ): AsyncGenerator<ListResponse, void, undefined> {
   let page = await fetch(start);
   for (let count = 1; ; count += 1) {
@@ -27,9 +28,18 @@ export async function* prefetchedPages(
     let nextPage = count > 1 && after !== "" ? fetch(after) : undefined;
     // A failure is thrown when the page is awaited, or never if the caller leaves the loop.
     nextPage?.catch(noop);
+    if (nextPage) await requestSent(clock);
     yield page;
     if (after === "") return;
     nextPage ??= fetch(after);
     page = await nextPage;
   }
+}
+
+/**
+ * A caller may work through a whole page without letting the event loop turn, and the DataNode would be idle meanwhile.
+ * The lane writes a request at the end of this turn, and HTTP/2 sends it at the end of the next.
+ */
+function requestSent(clock: Pick<Clock, "endOfTurn">): Promise<void> {
+  return new Promise((resolve) => clock.endOfTurn(() => clock.endOfTurn(resolve)));
 }
