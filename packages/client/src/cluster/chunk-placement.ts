@@ -1,4 +1,4 @@
-import type { NodeGroup } from "@quorumfs/core";
+import { hasEnough, type NodeGroup } from "@quorumfs/core";
 
 /** Where a chunk belongs: normally one group of nodes. While its partition moves there are two, and both need it. */
 export interface ChunkPlacement {
@@ -9,12 +9,12 @@ export interface ChunkPlacement {
 
 /** Whether enough nodes in every group have the chunk. */
 export function hasQuorum({ groups }: ChunkPlacement, hasCopy: (node: number) => boolean): boolean {
-  return groups.length > 0 && groups.every((group) => group.needed > 0 && missingCopies(group, hasCopy) <= 0);
+  return groups.length > 0 && groups.every((group) => group.needed > 0 && hasEnough(group, hasCopy));
 }
 
 /** Whether a copy on this node would help a group reach its quorum. */
 export function wouldHelpQuorum({ groups }: ChunkPlacement, node: number, hasCopy: (node: number) => boolean): boolean {
-  return !hasCopy(node) && groups.some((group) => group.nodes.includes(node) && missingCopies(group, hasCopy) > 0);
+  return !hasCopy(node) && groups.some((group) => group.nodes.includes(node) && !hasEnough(group, hasCopy));
 }
 
 /** The required and actual number of copies in the group that is furthest from its quorum. */
@@ -30,7 +30,7 @@ export function weakestGroup(
 
 /** Whether the refusing nodes make a quorum impossible. */
 export function isQuorumImpossible({ groups }: ChunkPlacement, refuses: (node: number) => boolean): boolean {
-  return groups.some(({ nodes, needed }) => nodes.filter((node) => !refuses(node)).length < needed);
+  return groups.some((group) => !hasEnough(group, (node) => !refuses(node)));
 }
 
 function missingCopies({ nodes, needed }: NodeGroup, hasCopy: (node: number) => boolean): number {

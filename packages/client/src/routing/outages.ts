@@ -8,6 +8,7 @@
 import {
   type Clock,
   type ErrorCode,
+  hasEnough,
   type NodeFailure,
   type NodeGroup,
   nodesText,
@@ -111,8 +112,8 @@ export class Outages {
   quorumError(title: string, groups: readonly NodeGroup[], waiter: Waiter): QuorumError | undefined {
     if (this.#outages.size === 0) return undefined;
     const gone = [...this.#outages.keys()].filter((id) => this.isGone(id, waiter));
-    const leftOf = ({ nodes }: NodeGroup) => nodes.filter((node) => !gone.includes(node)).length;
-    const lacking = groups.filter((group) => leftOf(group) < group.needed);
+    const isLeft = (node: number): boolean => !gone.includes(node);
+    const lacking = groups.filter((group) => !hasEnough(group, isLeft));
     const [first] = lacking;
     if (!first) return undefined;
     const nodes = gone.filter((id) => lacking.some((group) => group.nodes.includes(id)));
@@ -120,7 +121,7 @@ export class Outages {
     return new QuorumError({
       code: "quorum_unavailable",
       message: `${title} has no quorum: ${text}`,
-      details: { ...details, needed: first.needed, got: leftOf(first) },
+      details: { ...details, needed: first.needed, got: first.nodes.filter(isLeft).length },
     });
   }
 

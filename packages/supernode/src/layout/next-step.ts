@@ -15,8 +15,9 @@ import {
   assignmentAt,
   assignmentsOf,
   destinationOf,
+  hasEnough,
   hasQuorum,
-  holderGroup,
+  holdersFor,
   type Layout,
   type NodeId,
   type PartitionAssignment,
@@ -243,13 +244,10 @@ function canBeCopied(view: StepView, partition: number, obstacles: Obstacles): b
   const absent = (view.targets[partition] ?? []).filter((node) => !isAvailable(view, node));
   for (const node of absent) obstacles.add(partition, targetUnavailableText(view, node));
   const downNodes = nodes.filter((node) => !isAvailable(view, node) && view.roleOf(node) !== "lost");
-  const sources = nodes.filter((node) => isAvailable(view, node));
-  const readQuorum = Math.max(
-    1,
-    ...view.quorums.map((firstQuorums) => holderGroup({ nodes, survivors }, firstQuorums).read),
+  const isReadable = hasEnough(holdersFor("read", { nodes, survivors }, view.quorums), (node) =>
+    isAvailable(view, node),
   );
-  const hasEnoughOldNodes =
-    nodes.length - downNodes.length >= fencedNodesNeeded(view, nodes) && sources.length >= readQuorum;
+  const hasEnoughOldNodes = nodes.length - downNodes.length >= fencedNodesNeeded(view, nodes) && isReadable;
   if (!hasEnoughOldNodes) for (const node of downNodes) obstacles.add(partition, sourceUnavailableText(view, node));
   if (!hasEnoughOldNodes && downNodes.length === 0)
     obstacles.add(partition, "too few replicas are left to copy the files from; see quorumfs recover");
