@@ -35,7 +35,7 @@ function takeOver({ isSourceBusy = false, isBusy = false, fixedRate = 0, held = 
     clock,
     onFileCopied: () => (counts.copied += 1),
     jobs: new Jobs({ clock, log: silentLog, wasBusy: () => isBusy, fixedRate: () => fixedRate }),
-    store: { view: { layout, buckets, quorumsAt: () => [quorums] } },
+    store: { view: { layout, buckets, quorumsAt: () => [quorums], nameOf: (id) => `DataNode ${id}` } },
     context: { layout: () => layout },
     peers: { find: (node) => (node === lost ? undefined : { bulk }) },
     links: { isLocal: () => false, ask: () => (counts.reads += 1) },
