@@ -12,14 +12,15 @@ import {
 import type { HttpServing } from "@quorumfs/service/http";
 import { Metrics } from "@quorumfs/service/metrics";
 import {
+  type Binary,
+  exitWithError,
   hasParent,
+  type Host,
   keepBallast,
   keepHeapHeadroom,
   processFacts,
   processProbe,
   releaseBallastIfFull,
-  type Binary,
-  type Host,
   type Running,
 } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
@@ -222,6 +223,9 @@ async function startRun(
   const storeMeter = new StoreMeter();
   const onRead = (read: keyof StoreMeter["reads"]): void => void (storeMeter.reads[read] += 1);
   const { promise: ended, resolve: endRun } = Promise.withResolvers<RunEnd>();
+  const fail = (error: QuorumError): void => endRun({ kind: "failed", error });
+  // The other roles of a shared process would go on writing, now to the disk below the mount point.
+  const onVolumeLost = host.isShared ? (error: QuorumError) => exitWithError("quorumfs-server", error) : fail;
   const spare = {
     dataDirectory: config.dataDirectory,
     spareStore,
@@ -242,7 +246,8 @@ async function startRun(
     directory: join(storesDirectory, mainStore),
     log,
     rowChecks: voteRowChecks,
-    onDamage: (error) => endRun({ kind: "failed", error }),
+    onDamage: fail,
+    onVolumeLost,
     onRead,
     onCommit: storeMeter.committed.bind(storeMeter),
     keys: keyRing?.keys,
@@ -255,6 +260,7 @@ async function startRun(
     // A disk that holds only chunks may be a slow one, and must not delay the votes.
     mayBlock: config.blockingJournal && config.metadataDirectory === undefined,
     keys: keyRing?.keys,
+    onVolumeLost,
   });
   const volumes = {
     records: openVolumeProbe(join(storesDirectory, mainStore)),
@@ -309,7 +315,7 @@ async function startRun(
       metricsAddress: page.serving ? metricsAddressOf(page.serving, config) : "",
       earlierEvents: [...events, ...restored, ...mended],
       signal,
-      onFatal: (error) => endRun({ kind: "failed", error }),
+      onFatal: fail,
       onLeft: () => endRun({ kind: "left" }),
     });
     node = started;

@@ -95,6 +95,16 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     expect(await s3("notes/a")).toBe("milk");
   });
 
+  test("a running server whose only drive is unmounted ends with the reason, and no stack trace", async () => {
+    await sh("mount --bind drives/1 mnt/disk1");
+    await using server = start("server", "server mnt/disk1/data");
+    await server.said(ready);
+    await sh("umount --lazy mnt/disk1");
+    expect(await server.ended).not.toBe(0);
+    expect(server.stderr).toMatch(/the disk has failed or is no longer mounted: .*mnt\/disk1/);
+    expect(server.stderr).not.toMatch(/^ +at /m);
+  });
+
   test("a server waits if its home is on a drive that is missing too", async () => {
     const startServer = () => start("server", "server mnt/disk1/data");
     await sh("mount --bind drives/1 mnt/disk1;  mount --bind drives/2 home");

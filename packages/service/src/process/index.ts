@@ -2,7 +2,7 @@ export { type Child, describeExit, errorOfExit, type Exit, startChild } from "./
 export { keepHeapHeadroom } from "./adapters/heap-headroom.js";
 export { type ProcessFacts, processFacts } from "./adapters/process-facts.js";
 export { type ProcessProbe, processProbe } from "./adapters/process-probe.js";
-export { type Binary, type Host, printError, runBinary, type Running } from "./adapters/run-binary.js";
+export { type Binary, exitWithError, type Host, printError, runBinary, type Running } from "./adapters/run-binary.js";
 export { startOrFail, type Supervised, Supervisor } from "./supervisor.js";
 export { keepBallast, releaseBallastIfFull } from "./adapters/ballast.js";
 export { measureVolumes, volumeIdOf, type VolumeMeasurement } from "./adapters/measure-volumes.js";

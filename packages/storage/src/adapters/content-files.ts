@@ -37,6 +37,7 @@ import { exhaustionOf, isMissing, systemCodeOf } from "../content/system-error.j
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
 import type { Rewritable, RewriteStep } from "../encryption/rewrite-step.js";
+import { type SpaceWatchOptions, watchedSpace } from "../watched-space.js";
 import { directFileSystem } from "./direct-file-system.js";
 import { nodeFileSystem, withBlockingOpens } from "./node-file-system.js";
 import { syncDirectory } from "./sync-directory.js";
@@ -53,7 +54,7 @@ const syncsMaxDefault = Math.max(1, Math.floor((2 * threadPool.forChunks) / 3));
 const namePattern = /^[0-9a-f]{1,64}$/;
 const placePattern = /^(\d{6,12})\/[0-9a-f]{1,64}$/;
 
-export interface ContentFilesOptions {
+export interface ContentFilesOptions extends SpaceWatchOptions {
   /** Created if missing. Only one process may use it at a time, and it must be on a single volume. */
   readonly directory: string;
   /** Files per shelf. Default: 4,096. */
@@ -121,6 +122,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
   readonly allocate = alignedBuffer;
   readonly shelves = { names: () => this.#shelfNames(), list: (shelf: string) => this.#placesIn(shelf) };
   readonly links: ContentLinks;
+  readonly space: ContentFiles["space"];
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
@@ -166,6 +168,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     });
     this.#directory = directory;
     this.#fileSystem = fileSystem;
+    this.space = watchedSpace(directory, (path) => fileSystem.space(path), options);
     this.#unlock = unlock;
     this.#shelves = new Shelves({
       directory,
@@ -314,10 +317,6 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     const pathsOf = (path: string) =>
       sharersOf(path.slice(this.#directory.length + 1)).flatMap((place) => this.#pathOf(place) ?? []);
     return this.#closing ? undefined : this.#track(async () => this.#rewriter?.rewriteSome(pathsOf));
-  }
-
-  space(): ReturnType<ContentFiles["space"]> {
-    return this.#fileSystem.space(this.#directory);
   }
 
   close(): Promise<void> {

@@ -36,6 +36,7 @@ import { type DamageOptions, isDamage, type LmdbWrite, type Tables } from "./lmd
 import { openTables } from "./open-tables.js";
 import { resumeRebuild, resumeRebuildInPlace } from "./rebuild-store.js";
 import { syncDirectory } from "./sync-directory.js";
+import { type SpaceWatchOptions, watchedSpace } from "../watched-space.js";
 
 /** LMDB's limit with pages of 4 KiB. */
 const keyBytesMax = 1978;
@@ -51,7 +52,7 @@ const writesPerBatch = 512;
 
 const roomPollMs = 500;
 
-export interface LmdbDiskOptions extends JournalOptions, DamageOptions {
+export interface LmdbDiskOptions extends JournalOptions, DamageOptions, SpaceWatchOptions {
   /** Created if missing. Only one process may use it at a time. */
   readonly directory: string;
   /**
@@ -112,7 +113,8 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
     syncDirectory(directory);
     syncDirectory(dirname(directory));
     const { settleMs = keys ? settleMsEncrypted : settleMsDefault, onCommit } = options;
-    disk = new JournaledDisk({ directory, tables, journal, ballast, start, settleMs, unlock, onCommit, log });
+    const space = watchedSpace(directory, volumeSpace, options);
+    disk = new JournaledDisk({ directory, space, tables, journal, ballast, start, settleMs, unlock, onCommit, log });
     return disk;
   } catch (error) {
     // Nothing is pending, so the tables close immediately.
@@ -129,6 +131,7 @@ export function openLmdbDisk(options: LmdbDiskOptions): Disk & Rewritable {
 
 class JournaledDisk implements Disk, Rewritable {
   readonly #directory: string;
+  readonly #space: Disk["space"];
   readonly #tables: Tables;
   /** Records how much of the journal has been applied to the tables. */
   readonly #meta: SealedTable;
@@ -158,6 +161,7 @@ class JournaledDisk implements Disk, Rewritable {
 
   constructor(options: {
     directory: string;
+    space: Disk["space"];
     tables: Tables;
     journal: JournalFile;
     ballast: HoleBallast;
@@ -168,6 +172,7 @@ class JournaledDisk implements Disk, Rewritable {
     onCommit: ((group: CommittedGroup) => void) | undefined;
   }) {
     this.#directory = options.directory;
+    this.#space = options.space;
     this.#tables = options.tables;
     this.#meta = new SealedTable(options.tables.table(journalTable));
     this.#journal = options.journal;
@@ -220,7 +225,7 @@ class JournaledDisk implements Disk, Rewritable {
   }
 
   space(): ReturnType<Disk["space"]> {
-    return { ...volumeSpace(this.#directory), reusableBytes: this.#tables.reusableBytes };
+    return { ...this.#space(), reusableBytes: this.#tables.reusableBytes };
   }
 
   async rewriteSome(): Promise<RewriteStep | undefined> {
