@@ -510,7 +510,7 @@ export {
   type NodeWait,
   type SeenNode,
 } from "./health/diagnosis.js";
-export { countAble, groupsFor, hasEnough, holdersFor, isAble, type NodeGroup } from "./health/availability.js";
+export { countAble, groupsFor, hasEnough, holdersFor, type NodeGroup } from "./health/availability.js";
 export { gapError, gapOfFile, gapsOverlap, gapText, gapWithin, type ListingGap, ListingGaps } from "./listing/gaps.js";
 export { commonPrefixOf, ListAssembly, type ListedFile, type ListQuery } from "./listing/list-assembly.js";
 export {

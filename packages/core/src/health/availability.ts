@@ -64,7 +64,7 @@ export function hasEnough<Node>({ nodes, needed }: NodeGroup<Node>, isPresent: (
 }
 
 /** Whether the nodes that are present can do a task in a partition. */
-export function isAble<Node extends number>(
+function isAble<Node extends number>(
   task: Task,
   where: { readonly partition: Replicas<Node>; readonly buckets: readonly QuorumSettings[] },
   isPresent: (node: Node) => boolean,

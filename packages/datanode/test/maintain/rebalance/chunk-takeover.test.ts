@@ -4,7 +4,11 @@ import { listChunks } from "../../../src/maintain/rebalance/chunk-takeover.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
 
 const partitions = [{ partition: 0, layout: 2 }];
-const view = { layout: { partitions: [{ nodes: [1, 2, 3], joining: [2, 3, 4] }] }, quorumsAt: () => [{ write: 2 }] };
+const view = {
+  layout: { partitions: [{ nodes: [1, 2, 3], joining: [2, 3, 4] }] },
+  quorumsAt: () => [{ write: 2 }],
+  nameOf: String,
+};
 
 test.each([
   [[1], 1],
