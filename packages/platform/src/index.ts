@@ -49,6 +49,7 @@ export { outerAddress } from "./adapters/outer-address.js";
 export { tidyEnvironment } from "./adapters/tidy-environment.js";
 export { requireOwnData } from "./adapters/own-data.js";
 export { LocalSockets } from "./adapters/local-sockets.js";
+export { Invitation, invitedTo } from "./adapters/socket-invitations.js";
 export { holdsSecret, protectOutput } from "./adapters/secret-output.js";
 export { flushDirectory, privateFile, type PrivateFile } from "./adapters/private-file.js";
 export { HttpClient } from "./adapters/http-client.js";

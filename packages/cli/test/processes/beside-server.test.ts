@@ -1,10 +1,13 @@
 /** Commands on the server's own machine, with its variables in place of a login. */
 import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import type { Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { binary, buildTimeoutMs, startCluster } from "@quorumfs/test-support";
+import { binary, buildTimeoutMs, startCluster, waitUntil } from "@quorumfs/test-support";
 
 const observer = `
   const vm = process.getBuiltinModule("node:vm");
@@ -61,8 +64,8 @@ function rememberedIn(home: string): string[] {
   return readdirSync(cache).flatMap((name) => (name.startsWith("authority-") ? join(cache, name) : []));
 }
 
-async function newKey(name: string) {
-  const { accessKey, secretKey } = await admin.keys.create(name, { allow: ["read:near"] });
+async function newKey(name: string, rights: object = { allow: ["read:near"] }) {
+  const { accessKey, secretKey } = await admin.keys.create(name, rights);
   return { MINIO_ROOT_USER: accessKey, MINIO_ROOT_PASSWORD: secretKey };
 }
 
@@ -106,3 +109,33 @@ test("a revoked key is refused as at its first use, and its proof is forgotten",
   });
   expect(rememberedIn("revoked")).toEqual([]);
 }, 120_000);
+
+test("chunks travel over the DataNode's socket, under the key's own rights and address", async () => {
+  const content = randomBytes(40 * 2 ** 20);
+  writeFileSync(join(machine.directory, "large"), content);
+  const put = await run("put large near/large", "chunks", { PATIENT: "1" });
+  expect(put).toMatchObject({ code: 0, ports: expect.arrayContaining(["local"]) });
+
+  const condition = { IpAddress: { "aws:SourceIp": "127.0.0.1/32" } };
+  const statement = { Effect: "Allow", Action: "s3:GetObject", Resource: "arn:aws:s3:::near/*", Condition: condition };
+  await admin.access.setPolicy("from-here", JSON.stringify({ Version: "2012-10-17", Statement: [statement] }));
+  const key = await newKey("from-here", { policies: ["from-here"] });
+  const login = await machine.login({ accessKey: key.MINIO_ROOT_USER, secretKey: key.MINIO_ROOT_PASSWORD });
+  const client = await machine.client(login);
+  const localSockets = new Set<Socket>();
+  const onSocket = ({ socket }) => socket.once("connect", () => socket.remotePort ?? localSockets.add(socket));
+  subscribe("net.client.socket", onSocket);
+  try {
+    await waitUntil("a whole file has come over the socket", async () => {
+      expect(content.equals((await client.get("near/large")).content)).toBe(true);
+      return [...localSockets].reduce((sum, { bytesRead }) => sum + bytesRead, 0) > content.length;
+    });
+  } finally {
+    unsubscribe("net.client.socket", onSocket);
+  }
+  await expect(client.put("near/large", content)).rejects.toMatchObject({ code: "permission_denied" });
+
+  using handle = await client.open("near/large");
+  await admin.keys.revoke("from-here");
+  await expect(handle.read({ offset: 0, length: 2 ** 20 })).rejects.toThrow(/revoked/);
+}, 240_000);

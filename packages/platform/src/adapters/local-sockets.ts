@@ -5,21 +5,25 @@
  * keys of both processes anyway. So a socket named after a certificate belongs to that DataNode, and a caller only
  * shows its certificate, without proof. The certificate is checked as under TLS, and gives the same rights.
  *
- * A connection begins with the length of the caller's certificate (u16, big-endian), and the certificate in DER.
+ * A connection begins with the length of the caller's certificate (u16, big-endian), and the certificate in DER. A
+ * caller that was invited over TLS sends the length 0 and a secret instead; see `socket-invitations.ts`.
  */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, rmSync, statSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { join } from "node:path";
-import { type ExpectedServer, type Log, noop, QuorumError, type TlsSource } from "@quorumfs/core";
+import type { TLSSocket } from "node:tls";
+import { type ExpectedServer, localPeer, type Log, noop, QuorumError, type TlsSource } from "@quorumfs/core";
+import { Invitations, secretBytes } from "./socket-invitations.js";
+import { socketPathIn } from "./socket-path.js";
 import { checkCaller, provedBy } from "./tls-contexts.js";
-import { setProved } from "./tls-port.js";
+import { callerOf, setProved } from "./tls-port.js";
 
-/** The limit of macOS; Linux allows four more. Node.js would cut a longer path short. */
-const pathBytesMax = 103;
 const lengthBytes = 2;
 const othersMode = 0o077;
+
+/** Gets the connection once `provedOf` knows its caller; it is paused. `peer` is that of the caller's calls. */
+type OnCaller = (socket: Socket, peer: string) => void;
 
 export interface LocalSocketsOptions {
   readonly directory: string;
@@ -29,17 +33,14 @@ export interface LocalSocketsOptions {
 
 export class LocalSockets {
   readonly #options: LocalSocketsOptions;
+  readonly #invitations = new Invitations();
 
   constructor(options: LocalSocketsOptions) {
     this.#options = options;
   }
 
-  /**
-   * Listens under the name of this process's certificate. If that fails, it logs the reason, and callers use TLS.
-   *
-   * @param onCaller gets the connection once `provedOf` knows its caller; it is paused
-   */
-  async listen(onCaller: (socket: Socket) => void): Promise<Server | undefined> {
+  /** Listens under the name of this process's certificate. If that fails, it logs the reason, and callers use TLS. */
+  async listen(onCaller: OnCaller): Promise<Server | undefined> {
     const { directory, source, log } = this.#options;
     if (!source.own) return undefined;
     try {
@@ -54,6 +55,11 @@ export class LocalSockets {
       log.warn("socket.unused", { directory, reason: QuorumError.from(thrown).message });
       return undefined;
     }
+  }
+
+  /** Lets the caller of this connection use the socket too, if it is on this machine. */
+  invite(tls: TLSSocket): void {
+    this.#invitations.invite(tls, this.#options.directory);
   }
 
   /** Whether this server listens in the directory. */
@@ -88,32 +94,49 @@ export class LocalSockets {
   /** @throws unless the path is usable, and no other user can reach it */
   #pathOf(certificateId: string | undefined): string {
     const { directory } = this.#options;
-    if (certificateId === undefined || !/^[\w-]+$/.test(certificateId)) throw new Error("the certificate has no id");
     const { uid, mode } = statSync(directory);
     if (uid !== process.getuid?.() || (mode & othersMode) !== 0) {
       throw new Error("the directory must belong to this user, with mode 0700");
     }
-    const path = join(directory, certificateId);
-    if (Buffer.byteLength(path) > pathBytesMax) throw new Error("the path is too long for a socket");
-    return path;
+    return socketPathIn(directory, certificateId);
   }
 
-  #identify(socket: Socket, onCaller: (socket: Socket) => void): void {
+  #identify(socket: Socket, onCaller: OnCaller): void {
     let received = Buffer.alloc(0);
     const onData = (bytes: Buffer): void => {
       received = Buffer.concat([received, bytes]);
-      const end = received.length < lengthBytes ? Infinity : lengthBytes + received.readUInt16BE();
+      if (received.length < lengthBytes) return;
+      const certificateBytes = received.readUInt16BE();
+      const end = lengthBytes + (certificateBytes === 0 ? secretBytes : certificateBytes);
       if (received.length < end) return;
       socket.pause().off("data", onData);
       socket.unshift(received.subarray(end));
-      try {
-        const certificate = new X509Certificate(received.subarray(lengthBytes, end));
-        setProved(socket, checkCaller(certificate, this.#options.source.authority));
-      } catch {
-        return void socket.destroy();
-      }
-      onCaller(socket);
+      const shown = received.subarray(lengthBytes, end);
+      const peer = certificateBytes === 0 ? this.#admitInvited(socket, shown) : this.#admitByCertificate(socket, shown);
+      if (peer === undefined) socket.destroy();
+      else onCaller(socket, peer);
     };
     socket.on("error", noop).on("data", onData);
+  }
+
+  /** @returns the caller's `peer`; undefined if it is refused */
+  #admitByCertificate(socket: Socket, der: Buffer): string | undefined {
+    try {
+      setProved(socket, checkCaller(new X509Certificate(der), this.#options.source.authority));
+      return localPeer;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** @returns the caller's `peer`; undefined if it is refused */
+  #admitInvited(socket: Socket, secret: Buffer): string | undefined {
+    const invited = this.#invitations.find(secret);
+    if (!invited || invited.tls.destroyed) return undefined;
+    const { tls, answer } = invited;
+    // As in a new handshake, which would notice that the certificate has expired meanwhile.
+    setProved(socket, callerOf(tls, this.#options.source.authority));
+    socket.write(answer);
+    return `${tls.remoteAddress}:${tls.remotePort}`;
   }
 }

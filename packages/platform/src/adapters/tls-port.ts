@@ -114,7 +114,7 @@ export class TlsPort {
 }
 
 /** Without a trusted certificate, the caller has no name, and its `issuedAtMs` is 0. */
-function callerOf(socket: TLSSocket, authority: string): ProvedCaller {
+export function callerOf(socket: TLSSocket, authority: string): ProvedCaller {
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return { name: undefined, issuedAtMs: 0 };
   return checkCaller(certificate, authority);

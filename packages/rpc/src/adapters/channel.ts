@@ -211,7 +211,7 @@ export class GrpcChannel implements Channel {
   #open<Request, Response>(
     session: Session<Http2Transport> | undefined,
     method: Method<Request, Response>,
-    { signal, timeoutMs, onBulkOffer = this.#bulk.onOffer }: StreamOptions,
+    { signal, timeoutMs, onBulkOffer }: StreamOptions,
   ): Duplex<Request, Response> {
     const { address, credentials } = this.#options;
     if (!session) {
@@ -232,7 +232,7 @@ export class GrpcChannel implements Channel {
     return new ClientDuplex<Request, Response>(stream, {
       codec: codecOf(withPadding(method, this.#clock)),
       timeoutMs: leftMs,
-      onBulkOffer,
+      onBulkOffer: onBulkOffer ?? ((headers) => this.#bulk.onOffer(headers, session)),
       translate: (failure, cause) =>
         fromStatus(
           failure,

@@ -34,7 +34,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
       /** Builds the caller's error from the status of a failed call. */
       readonly translate: (failure: FailureStatus, cause: unknown) => QuorumError;
       /** Called if the server's response headers say that it accepts bulk connections. */
-      readonly onBulkOffer: () => void;
+      readonly onBulkOffer: (headers: IncomingHttpHeaders) => void;
     },
   ) {
     this.#stream = stream;
@@ -42,7 +42,7 @@ export class ClientDuplex<Out, In> implements Duplex<Out, In> {
     this.#translate = options.translate;
     this.#messages = new MessageStream(stream, (thrown) => this.#abort(thrown));
     stream.on("response", (headers, flags) => {
-      if (bulkProtocol in headers) options.onBulkOffer();
+      if (bulkProtocol in headers) options.onBulkOffer(headers);
       const status = Number(headers[":status"]);
       if (status !== 200) this.#abort(new Error(`answered with HTTP status ${status}`));
       // A call that ends before its first message has its status in the headers.

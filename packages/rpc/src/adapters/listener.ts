@@ -1,15 +1,7 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
-import {
-  addressOf,
-  type Listener,
-  type ListenOptions,
-  localPeer,
-  type Log,
-  noop,
-  type TlsSource,
-} from "@quorumfs/core";
+import { addressOf, type Listener, type ListenOptions, type Log, noop, type TlsSource } from "@quorumfs/core";
 import { type LocalSockets, onFirstByte, shareConnections, TlsPort } from "@quorumfs/platform";
 import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
@@ -96,6 +88,8 @@ class Acceptor {
   readonly #bulk: BulkServer;
   readonly #tlsPort: TlsPort | undefined;
   #localServer: NetServer | undefined;
+  /** Set while `#localServer` is. */
+  #local: LocalSockets | undefined;
   #isClosing = false;
 
   constructor(options: {
@@ -123,7 +117,9 @@ class Acceptor {
       const client = this.#relayedClients.get(endsOf(socket));
       // Set on the socket, because that is where grpc-js looks for a call's peer.
       if (client !== undefined) Object.defineProperty(socket, "remoteAddress", { value: client });
-      serve(socket, socket.alpnProtocol === bulkProtocol);
+      const isBulk = socket.alpnProtocol === bulkProtocol;
+      if (!isBulk) this.#local?.invite(socket);
+      serve(socket, isBulk);
     };
     this.#tlsPort = tls && new TlsPort({ source: tls, protocols: ["h2", bulkProtocol], onPlaintext, onTls, log });
     this.#net = createServer({ noDelay: true }, (socket) => {
@@ -156,11 +152,12 @@ class Acceptor {
 
   /** Also accepts bulk connections from this machine's other processes. */
   async listenLocally(local: LocalSockets): Promise<void> {
-    this.#localServer = await local.listen((socket) => {
+    this.#localServer = await local.listen((socket, peer) => {
       if (this.#isClosing) socket.destroy();
-      else this.#bulk.accept(socket, localPeer);
+      else this.#bulk.accept(socket, peer);
     });
     if (!this.#localServer) return;
+    this.#local = local;
     this.#localServer.on("connection", (socket) => this.#track(socket));
     shareConnections(this.#localServer, connectionsMax);
   }

@@ -1,8 +1,8 @@
 import { constants, type ServerHttp2Stream } from "node:http2";
 import { status as Status } from "@grpc/grpc-js";
 import { noop, QuorumError, type ServedDuplex } from "@quorumfs/core";
-import { plainBuffers } from "@quorumfs/platform";
-import { bulkProtocol } from "./bulk/bulk-stream.js";
+import { invitedTo, plainBuffers } from "@quorumfs/platform";
+import { bulkProtocol, socketDirectoryHeader } from "./bulk/bulk-stream.js";
 import { type Codec, Undecodable } from "./codec.js";
 import { statusGraceMs } from "./limits.js";
 import { MessageStream } from "./message-stream.js";
@@ -44,7 +44,9 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
     // A client's disconnect looks like a half-close at first, so wait a moment to tell them apart.
     stream.on("end", () => setImmediate(() => this.#messages.whenDelivered(() => this.#reportEnd(undefined))));
     // Acknowledge the call at once.
-    stream.respond(responseHeaders, { waitForTrailers: true });
+    const directory = invitedTo(stream.session?.socket);
+    const invitation = directory && { [socketDirectoryHeader]: encodeURIComponent(directory) };
+    stream.respond({ ...responseHeaders, ...invitation }, { waitForTrailers: true });
   }
 
   write(message: Out, onSent?: () => void): boolean {

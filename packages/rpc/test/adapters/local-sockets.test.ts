@@ -1,11 +1,16 @@
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { chmodSync, linkSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { connect as connectSocket, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { connect as connectTls } from "node:tls";
+import { afterEach, beforeEach, describe, expect, test } from "@jest/globals";
 import { type CallContext, type Channel, duplexRoute, type Log, noop, silentLog, type TlsSource } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
+import { waitUntil } from "@quorumfs/test-support";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
+import { testOnLinux } from "@quorumfs/test-support/needs";
 import { grpcNetwork } from "../../src/index.js";
 
 const { writeChunk } = ChunkServiceService;
@@ -27,7 +32,7 @@ afterEach(async () => {
 });
 
 /** Starts DataNode `a`, which fails a write unless it gets `content`. */
-async function serve({ hasSocket = true } = {}) {
+async function serve({ hasSocket = true, port = 0 } = {}) {
   const route = duplexRoute(writeChunk, (stream, call) => {
     const pieces: Uint8Array[] = [];
     if (stream.isBulk) calls.push(call);
@@ -37,14 +42,14 @@ async function serve({ hasSocket = true } = {}) {
   const log: Log = { ...silentLog, warn: (event) => void warnings.push(event) };
   const tls = authority.source(await authority.issue({ role: "datanode", id: "a" }));
   const network = grpcNetwork({ log, tls, socketDirectory: hasSocket ? directory : undefined });
-  const listener = await network.listen({ host: "127.0.0.1", port: 0, routes: [route] });
+  const listener = await network.listen({ host: "127.0.0.1", port, routes: [route] });
   closers.push(() => listener.close(0));
   return listener;
 }
 
-async function connect(address: string, tls?: TlsSource): Promise<Channel> {
+async function connect(address: string, tls?: TlsSource, { isInvited = false } = {}): Promise<Channel> {
   const source = tls ?? authority.source(await authority.issue({ role: "gateway", id: "g" }));
-  const network = grpcNetwork({ log: silentLog, tls: source, socketDirectory: directory });
+  const network = grpcNetwork({ log: silentLog, tls: source, socketDirectory: isInvited ? undefined : directory });
   const server = { role: "datanode", id: "a" } as const;
   const channel = network.connect({ address, purpose: "bulk", identity: new Map(), server });
   closers.push(() => channel.close());
@@ -110,4 +115,91 @@ test("a socket that was left behind fails no call, and the next DataNode replace
   renameSync(join(directory, "kept"), join(directory, "a"));
   expect((await firstBulkCall(await connect((await serve({ hasSocket: false })).address)))?.peer).not.toBe("local");
   expect((await firstBulkCall(await connect((await serve()).address)))?.peer).toBe("local");
+});
+
+describe("a caller that is invited over TLS", () => {
+  const invited = (address: string, tls: TlsSource = authority.source()) => connect(address, tls, { isInvited: true });
+
+  test("is the same caller on the socket as over TLS, with and without a certificate", async () => {
+    const [withSocket, withoutSocket] = [await serve(), await serve({ hasSocket: false })];
+    for (const tls of [authority.source(), authority.source(await authority.issue({ role: "client", id: "c" }))]) {
+      const overTls = await firstBulkCall(await invited(withoutSocket.address, tls));
+      const channel = await invited(withSocket.address, tls);
+      const local = await firstBulkCall(channel);
+      expect(channel.isLocal).toBe(true);
+      expect(local?.proved).toEqual(overTls?.proved);
+      expect(local?.peer).toMatch(/^127\.0\.0\.1:\d+$/);
+      expect(local?.identity).toEqual(overTls?.identity);
+    }
+  });
+
+  test("tells another listener at that path nothing but its secret, and uses TLS", async () => {
+    const { address } = await serve();
+    const heard: Buffer[] = [];
+    rmSync(join(directory, "a"));
+    const other = createServer((socket) => {
+      socket.on("error", noop).on("data", (bytes: Buffer) => {
+        heard.push(bytes);
+        socket.write(bytes.subarray(2));
+      });
+    }).listen(join(directory, "a"));
+    closers.push(() => other.close());
+    const channel = await invited(address);
+    await firstBulkCall(channel);
+    expect(channel.isLocal).toBe(false);
+    expect(Buffer.concat(heard)).toHaveLength(2 + 32);
+  });
+
+  test("uses TLS if it cannot reach the socket, as another user or in another container", async () => {
+    const { address } = await serve();
+    rmSync(join(directory, "a"));
+    const channel = await invited(address);
+    await firstBulkCall(channel);
+    expect(channel.isLocal).toBe(false);
+  });
+
+  test("is invited again after a restart of the DataNode", async () => {
+    const first = await serve();
+    const channel = await invited(first.address);
+    await firstBulkCall(channel);
+    await first.close(0);
+    await waitUntil("the channel has noticed", async () => {
+      channel.duplex(writeChunk, { signal: AbortSignal.abort() }).onEnd(noop);
+      return !channel.isLocal;
+    });
+    await serve({ port: Number(first.address.split(":")[1]) });
+    await firstBulkCall(channel);
+    expect(channel.isLocal).toBe(true);
+  });
+
+  /** Opens a TLS connection, and returns what its caller would send on the socket. */
+  async function greetingOf(address: string, localAddress: string) {
+    const port = Number(address.split(":")[1]);
+    const options = { host: "127.0.0.1", port, localAddress, rejectUnauthorized: false, ALPNProtocols: ["h2"] };
+    const tls = connectTls(options).on("error", noop);
+    closers.push(() => tls.destroy());
+    await once(tls, "data");
+    const secret = tls.exportKeyingMaterial(64, "EXPORTER-quorumfs-local-socket", Buffer.alloc(0)).subarray(0, 32);
+    return { tls, greeting: Buffer.concat([Buffer.alloc(2), secret]) };
+  }
+
+  function isAnswered(greeting: Buffer): Promise<boolean> {
+    const socket = connectSocket(join(directory, "a")).on("error", noop);
+    closers.push(() => socket.destroy());
+    socket.write(greeting);
+    return new Promise((resolve) => socket.once("data", () => resolve(true)).once("close", () => resolve(false)));
+  }
+
+  test("is admitted only with the secret of a TLS connection that is still open", async () => {
+    const { tls, greeting } = await greetingOf((await serve()).address, "127.0.0.1");
+    expect(await isAnswered(Buffer.concat([Buffer.alloc(2), randomBytes(32)]))).toBe(false);
+    expect(await isAnswered(greeting)).toBe(true);
+    tls.destroy();
+    await waitUntil("the invitation has ended", async () => !(await isAnswered(greeting)));
+  });
+
+  testOnLinux("must come from the DataNode's own address", async () => {
+    const { greeting } = await greetingOf((await serve()).address, "127.0.0.2");
+    expect(await isAnswered(greeting)).toBe(false);
+  });
 });

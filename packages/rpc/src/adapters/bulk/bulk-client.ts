@@ -1,4 +1,7 @@
+import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
+import { unescape } from "node:querystring";
+import { TLSSocket } from "node:tls";
 import { status as Status } from "@grpc/grpc-js";
 import {
   afterListening,
@@ -10,13 +13,15 @@ import {
   type Method,
   type QuorumError,
 } from "@quorumfs/core";
-import { type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "@quorumfs/platform";
+import { Invitation, type LocalSockets, plainBuffers, systemClock, type TlsContexts } from "@quorumfs/platform";
 import { BulkCall } from "@quorumfs/proto";
+import type { Session } from "../connection.js";
 import type { Dialer } from "../dialer.js";
+import type { Http2Transport } from "../http2-transport.js";
 import { answerTimeoutMs, bulkConnectionsMax, bulkIdleMs, keepAliveMs } from "../limits.js";
 import { fromStatus } from "../status.js";
 import { messageOf } from "../system-errors.js";
-import { bulkPaths, bulkProtocol, BulkStream } from "./bulk-stream.js";
+import { bulkPaths, bulkProtocol, BulkStream, socketDirectoryHeader } from "./bulk-stream.js";
 import { FramedSocket, type FrameHandler, type FrameKind, frameKinds } from "./framed-socket.js";
 
 /** If the server never answers on a bulk connection, calls fall back to gRPC for at least this long. */
@@ -37,6 +42,8 @@ export class BulkClient {
   readonly #connections = new Set<BulkConnection>();
   /** The idle connections, with the most recently used one last. */
   readonly #idle: BulkConnection[] = [];
+  /** Set if the connections follow an invitation, with the session that it came on. */
+  #invited: { readonly invitation: Invitation; readonly session: Session<Http2Transport> } | undefined;
   #isOffered = false;
   #isLocal = false;
   #isProbing = false;
@@ -56,24 +63,48 @@ export class BulkClient {
   }
 
   /** Called when the server offers bulk connections in its answer to a gRPC call. */
-  readonly onOffer = (): void => {
+  onOffer(headers: IncomingHttpHeaders, session: Session<Http2Transport>): void {
     if (this.#isOffered || this.#isProbing || performance.now() < this.#fallbackUntilMs) return;
     const { server } = this.#options;
-    if (!server || !this.#local) return void (this.#isOffered = true);
-    // Try the socket first, so that no call fails on one that a killed process has left behind.
+    const invitation = this.#local ? undefined : this.#invitationIn(headers, session);
+    // Try the socket first, so that no call fails on one that a killed process has left behind, or that is closed to us.
+    const probe = invitation?.reaches(answerTimeoutMs) ?? (server && this.#local?.reaches(server));
+    if (!probe) return void (this.#isOffered = true);
     this.#isProbing = true;
-    void this.#local.reaches(server).then((isLocal) => {
+    void probe.then((isLocal) => {
       this.#isProbing = false;
       this.#isLocal = isLocal;
+      this.#invited = invitation && isLocal ? { invitation, session } : undefined;
       this.#isOffered = true;
     });
-  };
+  }
+
+  #invitationIn(
+    headers: IncomingHttpHeaders,
+    { transport: { socket } }: Session<Http2Transport>,
+  ): Invitation | undefined {
+    const { server, purpose } = this.#options;
+    const directory = headers[socketDirectoryHeader];
+    // Other channels carry no chunks, so a short command is spared the attempt.
+    if (purpose !== "bulk" || typeof directory !== "string" || !(socket instanceof TLSSocket)) return undefined;
+    return Invitation.accept(socket, { directory: unescape(directory), id: server?.id });
+  }
+
+  /** Calls use gRPC until the next offer. */
+  #forgetOffer(): void {
+    this.#isOffered = false;
+    this.#isLocal = false;
+    this.#invited = undefined;
+  }
 
   /** @returns undefined if the call has to use gRPC */
   open<Request, Response>(
     method: Method<Request, Response>,
     signal: CancelSignal | undefined,
   ): Duplex<Request, Response> | undefined {
+    // An invitation ends with its connection, and stands for the certificate that this has started with.
+    const session = this.#invited?.session;
+    if (session && !(session.takesStreams && session.context === this.#contexts?.context)) this.#forgetOffer();
     if (!this.#isOffered || this.#isClosed || !bulkPaths.has(method.path)) return undefined;
     if (this.#idle.length === 0 && this.#connections.size >= bulkConnectionsMax) return undefined;
     const { identity, credentials } = this.#options;
@@ -97,7 +128,8 @@ export class BulkClient {
     const localSocket = server && this.#isLocal ? this.#local?.connect(server) : undefined;
     const connection = new BulkConnection({
       address,
-      socket: localSocket ?? this.#dialer.dial(bulkProtocol, this.#contexts?.context),
+      socket:
+        localSocket ?? this.#invited?.invitation.connect() ?? this.#dialer.dial(bulkProtocol, this.#contexts?.context),
       readyEvent: server && !localSocket ? "secureConnect" : "connect",
       onIdle: () => this.#idle.push(connection),
       onClose: (wasRefused) => {
@@ -105,8 +137,7 @@ export class BulkClient {
         if (this.#idle.includes(connection)) this.#idle.splice(this.#idle.indexOf(connection), 1);
         if (!wasRefused) return;
         // The server may have been downgraded, or be behind a proxy that speaks only HTTP/2.
-        this.#isOffered = false;
-        this.#isLocal = false;
+        this.#forgetOffer();
         this.#fallbackUntilMs = performance.now() + fallbackMs;
       },
     });

@@ -12,6 +12,9 @@ export const bulkPaths: ReadonlySet<string> = new Set<MethodPath>([
 /** The name of the protocol in TLS, and the header by which a server offers it in its answers to gRPC calls. */
 export const bulkProtocol = "quorumfs-bulk-1";
 
+/** With this header, a server adds the directory of its local socket to the offer, percent-encoded. */
+export const socketDirectoryHeader = "quorumfs-socket-dir";
+
 /** One call on a bulk connection: what the client's and the server's end have in common. */
 export abstract class BulkStream<Out, In> implements Duplex<Out, In> {
   readonly isBulk = true;
