@@ -134,7 +134,7 @@ const rules = [
   },
   {
     name: "nor does a vote of SuperNodes",
-    without: [{ file: paddingFile, find: "ControlServiceService.controlVote,", replace: "" }],
+    without: [{ file: paddingFile, find: '"/quorumfs.v1.ControlService/ControlVote",', replace: "" }],
     async holds({ channel, links }) {
       const before = links[0].outer.bytesRead;
       // That this server has no such route does not matter here.
@@ -144,7 +144,7 @@ const rules = [
   },
   {
     name: "nor does a heartbeat",
-    without: [{ file: paddingFile, find: "ClusterServiceService.heartbeat,", replace: "" }],
+    without: [{ file: paddingFile, find: "[heartbeat, ", replace: "[" }],
     async holds({ channel, links }) {
       const beats = channel.duplex(heartbeat, {});
       beats.write(HeartbeatRequest.create());

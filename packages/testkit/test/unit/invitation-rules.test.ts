@@ -43,11 +43,11 @@ const rules = [
   },
 ];
 
-describe.each(rules)("$name", ({ without, holds }) => {
+describe.each(rules)("$name", (rule) => {
   test.each([
     ["holds", [], true],
-    ["fails without its rule", [without], false],
+    ["fails without its rule", [rule.without], false],
   ])("%s", async (_title, patches, expected) => {
-    expect(await holds(await loadPatched(file, patches))).toBe(expected);
+    expect(await rule.holds(await loadPatched(file, patches))).toBe(expected);
   });
 });
