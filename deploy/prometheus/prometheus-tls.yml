@@ -1,6 +1,7 @@
 # For a cluster with TLS. Copy this file, alerts.yml and the certificate of the cluster's authority to /etc/prometheus/.
-# The certificate is not secret, and is on the machine of the SuperNode:
-#   install -m 644 DATA-DIR/authority/certificate.pem /etc/prometheus/quorumfs-authority.pem
+# The certificate is not secret:
+#   quorumfs cert authority
+#   install -m 644 quorumfs-authority.pem /etc/prometheus/
 # Only an access key gets the metrics of each bucket. Without basic_auth below, they are summed over all buckets.
 #   quorumfs secret > quorumfs-secret
 #   quorumfs key create prometheus --allow 'observe:*' --access-key prometheus --secret-key-file quorumfs-secret
@@ -15,7 +16,7 @@ rule_files:
 scrape_configs:
   - job_name: quorumfs
     # Any one SuperNode names all SuperNodes and DataNodes, with labels process, node and zone. While it is down, the
-    # last known targets stay.
+    # last known targets stay. Replace localhost with the address at which that SuperNode's console listens.
     http_sd_configs:
       - url: https://localhost:7080/metrics/targets
         refresh_interval: 15s
