@@ -57,6 +57,17 @@ test("a buffer is freed only after its sink, and a part of a larger one never", 
   expect([own.length, shared.length]).toEqual(["transfer" in own.buffer ? 0 : content.length, content.length]);
 });
 
+test("lending to a sink that never waits needs no promise", () => {
+  const seen = [];
+  expect(
+    lendOnce(
+      [content, content.subarray(1)].map((piece) => new Uint8Array(piece)),
+      (piece) => void seen.push(piece.length),
+    ),
+  ).toBeUndefined();
+  expect(seen).toEqual([content.length, content.length - 1]);
+});
+
 test("a download that nobody reads is cancelled", async () => {
   let isCancelled = false;
   const download = { body: { cancel: async () => void (isCancelled = true) } };

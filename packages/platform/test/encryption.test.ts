@@ -52,6 +52,24 @@ test("a segment is stored as PROTOCOL.md describes it", () => {
   expect(Buffer.concat([decipher.update(last.subarray(16, -16)), decipher.final()]).toString()).toBe("aaa");
 });
 
+test.each([0, 1, segment, segment + 1, 2 * segment])("%d bytes are stored alike if their size is known", (size) => {
+  const plaintext = randomBytes(size);
+  const sameSalt = { ...random, bytes: (length) => Buffer.alloc(length) };
+  const [known, unknown] = [size, undefined].map((declared) => {
+    const encryption = new PartEncryption(dataKey, { number: 1, size: declared }, sameSalt);
+    const pieces = piecesOf(plaintext, 70_001).flatMap((piece) => [...encryption.push(piece)]);
+    return Buffer.concat([...pieces, ...encryption.end()]);
+  });
+  expect(known.equals(unknown)).toBe(true);
+});
+
+test("content of a known size is encrypted as it arrives, and must have that size", () => {
+  const encryption = new PartEncryption(dataKey, { number: 1, size: segment }, random);
+  expect([...encryption.push(Buffer.alloc(1000))].map(({ length }) => length)).toEqual([16, 1000]);
+  expect(() => [...encryption.push(Buffer.alloc(segment))]).toThrow("does not have the declared 262144 bytes");
+  expect(() => encryption.end()).toThrow("does not have the declared 262144 bytes");
+});
+
 test("every range between the edges of segments and parts is decrypted", () => {
   const sizes = [segment + 1, segment, 2, 0];
   const parts = sizes.map((size) => randomBytes(size));

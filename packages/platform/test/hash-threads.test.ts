@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from "node:crypto";
-import { beforeAll, expect, test } from "@jest/globals";
+import { Worker } from "node:worker_threads";
+import { beforeAll, expect, jest, test } from "@jest/globals";
 import { waitUntil } from "@quorumfs/test-support";
 import { describeIf } from "@quorumfs/test-support/needs";
 import { isMemoryScarce, streamingHash, usableCores } from "../src/index.js";
@@ -51,7 +52,25 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
     await expect(hash.digest()).resolves.toEqual(digestOf("md5", content));
   });
 
-  test("a caller with tiny pieces has to wait long before they add up to much", async () => {
+  test("small pieces share a message", async () => {
+    using posting = jest.spyOn(Worker.prototype, "postMessage");
+    using hash = streamingHash("md5", content.length);
+    for (let at = 0; at < content.length; at += 16_384) await hash.update(content.subarray(at, at + 16_384));
+    await expect(hash.digest()).resolves.toEqual(digestOf("md5", content));
+    expect(posting).toHaveBeenCalledTimes(content.length / 2 ** 18);
+  });
+
+  test("gathered pieces are hashed before the shared memory that follows them", async () => {
+    using hash = streamingHash("md5", content.length);
+    await hash.update(content.subarray(0, 100));
+    await hash.update(Buffer.from(new SharedArrayBuffer(100)).fill(content.subarray(100, 200)));
+    await expect(hash.digest()).resolves.toEqual(digestOf("md5", content.subarray(0, 200)));
+  });
+
+  test("once stalled sources hold all batches, tiny pieces have to wait long before they add up to much", async () => {
+    using stalled = new DisposableStack();
+    for (let count = 0; count < 300; count += 1)
+      await stalled.use(streamingHash("md5", content.length)).update(content.subarray(0, 1));
     using hash = streamingHash("md5", content.length);
     const waits = Array.from({ length: 1000 }, (_, at) => hash.update(content.subarray(at, at + 1)));
     expect(waits.at(-1)).toBeDefined();

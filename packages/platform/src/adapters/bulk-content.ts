@@ -152,11 +152,23 @@ export function free({ buffer, length }: Uint8Array): void {
   if (length >= 4096 && buffer.byteLength === length && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
-/** Lends buffers to `sink` that nobody else has, and frees each one afterwards. */
-export async function lendOnce(pieces: Iterable<Uint8Array>, sink: ByteSink): Promise<void> {
-  for (const piece of pieces) {
+/**
+ * Lends buffers to `sink` that nobody else has, and frees each one afterwards.
+ *
+ * @returns a promise only if the sink does, since a source pauses its socket for each one
+ */
+export function lendOnce(pieces: Iterable<Uint8Array>, sink: ByteSink): Promise<void> | undefined {
+  const rest = Iterator.from(pieces);
+  for (let next = rest.next(); !next.done; next = rest.next()) {
+    const piece = next.value;
     const waiting = sink(piece);
-    if (waiting) await waiting;
+    if (waiting) {
+      return Promise.resolve(waiting).then(() => {
+        free(piece);
+        return lendOnce(rest, sink);
+      });
+    }
     free(piece);
   }
+  return undefined;
 }

@@ -3,11 +3,12 @@
  * content that is in memory as a whole, and not for MD5.
  *
  * A thread reads shared memory where it is. Other bytes, such as those of an object before its encryption, are copied.
+ * A socket delivers them in small pieces, and each message wakes both threads, so several pieces share a copy.
  */
 import { createHash, type Hash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import { assert, noop, QuorumError } from "@quorumfs/core";
-import { isMemoryScarce, isOneOfSeveral } from "./memory-limit.js";
+import { isMemoryScarce, isOneOfSeveral, withinMemoryLimit } from "./memory-limit.js";
 import { copyInto, sharedBuffers } from "./shared-buffers.js";
 import { isAddressSpaceLimited, usableCores } from "./system-limits.js";
 
@@ -38,6 +39,10 @@ const hasAddressSpace = !isAddressSpaceLimited();
 const copiedBytesMax = 4 * 2 ** 20;
 /** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */
 const copyBytesMin = 16 * 1024;
+/** Small pieces are gathered up to this size. */
+const batchBytes = 256 * 1024;
+/** Slow sources keep their batches for long. Beyond this many on a thread, each piece is sent by itself. */
+const batchesMax = withinMemoryLimit(64);
 const noBytes = new Uint8Array(0);
 const idleMs = 10_000;
 
@@ -98,6 +103,13 @@ interface Job {
   readonly isLast: boolean;
 }
 
+/** A copy of one piece or, as a batch, of several. */
+interface Copy {
+  readonly memory: Buffer;
+  readonly isBatch: boolean;
+  filledBytes: number;
+}
+
 class HashThread {
   isReady = false;
   /** The hashes that have not ended. */
@@ -113,6 +125,7 @@ class HashThread {
   readonly #jobs: { readonly job?: Job; readonly answer: (digest: string) => void }[] = [{ answer: noop }];
   readonly #idleTimer = setTimeout(() => this.#stopIfIdle(), idleMs).unref();
   #copiedBytes = 0;
+  #batches = 0;
   #lastId = 0;
   #failure: QuorumError | undefined;
   /** Set if the thread could not start, for example for lack of descriptors. Its jobs then run on this one. */
@@ -137,6 +150,7 @@ class HashThread {
     const id = (this.#lastId += 1);
     let missingBytes = size;
     let lastAnswer: Promise<string> | undefined;
+    let unsent: Copy | undefined;
     let previousCopy: Promise<void> | undefined;
     const send = (bytes: Uint8Array, isLast: boolean): Promise<string> => {
       if (lastAnswer) return lastAnswer;
@@ -145,31 +159,56 @@ class HashThread {
       void answer.then(() => (this.counts[algorithm] -= 1));
       return (lastAnswer = answer);
     };
+    const sendCopy = (isLast: boolean): Promise<void> | undefined => {
+      const copy = unsent;
+      if (!copy) return undefined;
+      unsent = undefined;
+      const countedBytes = Math.max(copyBytesMin, copy.memory.length);
+      this.#copiedBytes += countedBytes;
+      // Waiting for this copy itself would leave the thread idle until the next one arrives.
+      const waiting = this.#copiedBytes > copiedBytesMax ? previousCopy : undefined;
+      previousCopy = send(copy.memory.subarray(0, copy.filledBytes), isLast).then(() => {
+        this.#copiedBytes -= countedBytes;
+        if (copy.isBatch) this.#batches -= 1;
+        return sharedBuffers.giveBack(copy.memory);
+      });
+      return waiting;
+    };
+    const end = (): Promise<string> => {
+      void sendCopy(true);
+      return send(noBytes, true);
+    };
     this.counts[algorithm] += 1;
     return {
       update: (bytes) => {
         missingBytes -= bytes.length;
         assert(missingBytes >= 0, "the content is no larger than announced");
-        if (bytes.buffer instanceof SharedArrayBuffer) return send(bytes, missingBytes === 0).then(noop);
-        const copy = sharedBuffers.take(bytes.length);
-        copyInto(copy, bytes, 0);
-        const countedBytes = Math.max(copyBytesMin, bytes.length);
-        this.#copiedBytes += countedBytes;
-        // Waiting for this copy itself would leave the thread idle until the next one arrives.
-        const waiting = this.#copiedBytes > copiedBytesMax ? previousCopy : undefined;
-        previousCopy = send(copy, missingBytes === 0).then(() => {
-          this.#copiedBytes -= countedBytes;
-          return sharedBuffers.giveBack(copy);
-        });
-        return waiting;
+        // The hash was given up while its source was still running.
+        if (lastAnswer) return undefined;
+        const isShared = bytes.buffer instanceof SharedArrayBuffer;
+        const fits = !isShared && unsent && unsent.filledBytes + bytes.length <= unsent.memory.length;
+        const waiting = fits ? undefined : sendCopy(false);
+        if (isShared) return send(bytes, missingBytes === 0).then(noop);
+        unsent ??= this.#newCopy({ bytes: bytes.length, missingBytes });
+        copyInto(unsent.memory, bytes, unsent.filledBytes);
+        unsent.filledBytes += bytes.length;
+        return unsent.filledBytes < unsent.memory.length ? waiting : sendCopy(missingBytes === 0);
       },
       digest: async () => {
-        const digest = await send(noBytes, true);
+        const digest = await end();
         if (this.#failure) throw this.#failure;
         return Buffer.from(digest, "hex");
       },
-      [Symbol.dispose]: () => void send(noBytes, true),
+      [Symbol.dispose]: () => void end(),
     };
+  }
+
+  /** @param piece.missingBytes how much may follow it */
+  #newCopy({ bytes, missingBytes }: { readonly bytes: number; readonly missingBytes: number }): Copy {
+    const wantedBytes = Math.min(batchBytes, bytes + missingBytes);
+    const isBatch = wantedBytes >= 2 * bytes && this.#batches < batchesMax;
+    if (isBatch) this.#batches += 1;
+    return { memory: sharedBuffers.take(isBatch ? wantedBytes : bytes), isBatch, filledBytes: 0 };
   }
 
   async #run(job: Job): Promise<string> {

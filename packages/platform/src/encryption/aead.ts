@@ -1,5 +1,5 @@
 /** AES-256-GCM under keys that HKDF-SHA-256 derives, one for each purpose and salt. */
-import { createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
+import { type CipherGCM, createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
 import type { Random } from "@quorumfs/core";
 
 export const objectKeyBytes = 32;
@@ -19,12 +19,20 @@ interface KeyAndNonce {
   readonly context?: Uint8Array;
 }
 
-export function encrypt(plaintext: Uint8Array, { key, nonce, context }: KeyAndNonce): [text: Buffer, tag: Buffer] {
+/** For plaintext that comes in pieces. End it with {@link tagOf}. */
+export function startCipher({ key, nonce, context }: KeyAndNonce): CipherGCM {
   const cipher = createCipheriv(algorithm, key, nonce);
-  if (context) cipher.setAAD(context);
-  const ciphertext = cipher.update(plaintext);
+  return context ? cipher.setAAD(context) : cipher;
+}
+
+export function tagOf(cipher: CipherGCM): Buffer {
   cipher.final();
-  return [ciphertext, cipher.getAuthTag()];
+  return cipher.getAuthTag();
+}
+
+export function encrypt(plaintext: Uint8Array, keyAndNonce: KeyAndNonce): [text: Buffer, tag: Buffer] {
+  const cipher = startCipher(keyAndNonce);
+  return [cipher.update(plaintext), tagOf(cipher)];
 }
 
 /** @returns undefined unless the tag at the end of `encrypted` is right */

@@ -5,9 +5,11 @@
  *
  * A stored segment is the salt, the ciphertext and the tag. The salt is repeated so that any range takes one read.
  */
-import { assert, type ByteSource, QuorumError, type Random } from "@quorumfs/core";
+import type { CipherGCM } from "node:crypto";
+import { assert, type ByteSource, invalidArgument, QuorumError, type Random } from "@quorumfs/core";
+import { plainBuffers } from "../adapters/buffer-pool.js";
 import { lendOnce } from "../adapters/bulk-content.js";
-import { decrypt, deriveKey, encrypt, nonceBytes, saltBytes, tagBytes } from "./aead.js";
+import { decrypt, deriveKey, nonceBytes, saltBytes, startCipher, tagBytes, tagOf } from "./aead.js";
 
 /** Plaintext in each segment but the last. Each costs a cipher and a write to a socket; a range reads whole ones. */
 const segmentBytes = 256 * 1024;
@@ -83,7 +85,7 @@ function nonceOf(index: number, isLast: boolean): Buffer {
   return nonce;
 }
 
-/** The ciphertext of one part. @param part.size if known, it must not be exceeded */
+/** The ciphertext of one part. It fails with `invalid_argument` if `part.size` is known, and wrong. */
 export function encrypted(
   plaintext: Pick<ByteSource, "writeTo">,
   part: {
@@ -102,42 +104,76 @@ export function encrypted(
   };
 }
 
-/** Encrypts one attempt to send one part. */
+/**
+ * Encrypts one attempt to send one part. A segment's nonce says whether it is the last. If the size tells that, each
+ * piece is encrypted as it arrives. Otherwise a segment is collected first, until a further byte or the end tells.
+ */
 export class PartEncryption {
   readonly #salt: Uint8Array;
   readonly #key: Buffer;
-  readonly #segment: Buffer;
-  #filledBytes = 0;
+  readonly #size: number | undefined;
+  readonly #collected: Buffer | undefined;
+  #cipher: CipherGCM | undefined;
+  /** The current segment, and the plaintext that it has so far. */
   #index = 0;
+  #filledBytes = 0;
 
-  /** @param part.size if known, it must not be exceeded */
   constructor(dataKey: Uint8Array, part: { number: number; size?: number | undefined }, random: Random) {
     this.#salt = random.bytes(saltBytes);
     this.#key = deriveKey(dataKey, `part ${part.number}`, this.#salt);
-    this.#segment = Buffer.allocUnsafe(Math.min(segmentBytes, part.size ?? Infinity));
+    this.#size = part.size;
+    this.#collected = part.size === undefined ? Buffer.allocUnsafe(segmentBytes) : undefined;
   }
 
-  /** Yields the bytes to store next, if any. The caller may reuse the memory of `plaintext` after the last. */
+  /**
+   * Yields the bytes to store next, if any. The caller may reuse the memory of `plaintext` after the last.
+   *
+   * @throws QuorumError `invalid_argument` if the size is exceeded
+   */
   *push(plaintext: Uint8Array): Generator<Uint8Array, void, undefined> {
+    const size = this.#size ?? Infinity;
+    if (this.#takenBytes + plaintext.length > size) throw wrongSizeError(size);
     for (let at = 0; at < plaintext.length;) {
-      // Only a further byte shows that a full segment is not the last.
       if (this.#filledBytes === segmentBytes) yield* this.#finishSegment(false);
       const taken = plaintext.subarray(at, at + segmentBytes - this.#filledBytes);
-      this.#segment.set(taken, this.#filledBytes);
+      if (this.#collected) this.#collected.set(taken, this.#filledBytes);
+      else {
+        if (!this.#cipher) yield this.#salt;
+        this.#cipher ??= this.#startCipher((this.#index + 1) * segmentBytes >= size);
+        yield this.#cipher.update(taken);
+      }
       this.#filledBytes += taken.length;
       at += taken.length;
     }
   }
 
+  /** @throws QuorumError `invalid_argument` if the size has not been reached */
   end(): Uint8Array[] {
+    if (this.#size !== undefined && this.#takenBytes < this.#size) throw wrongSizeError(this.#size);
     return this.#finishSegment(true);
   }
 
-  #finishSegment(isLast: boolean): Uint8Array[] {
-    const plaintext = this.#segment.subarray(0, this.#filledBytes);
-    this.#filledBytes = 0;
-    return [this.#salt, ...encrypt(plaintext, { key: this.#key, nonce: nonceOf(this.#index++, isLast) })];
+  get #takenBytes(): number {
+    return this.#index * segmentBytes + this.#filledBytes;
   }
+
+  #startCipher(isLast: boolean): CipherGCM {
+    return startCipher({ key: this.#key, nonce: nonceOf(this.#index, isLast) });
+  }
+
+  #finishSegment(isLast: boolean): Uint8Array[] {
+    const stored = this.#cipher ? [] : [this.#salt];
+    const cipher = this.#cipher ?? this.#startCipher(isLast);
+    if (this.#collected) stored.push(cipher.update(this.#collected.subarray(0, this.#filledBytes)));
+    this.#cipher = undefined;
+    this.#index += 1;
+    this.#filledBytes = 0;
+    return [...stored, tagOf(cipher)];
+  }
+}
+
+function wrongSizeError(size: number): QuorumError {
+  return invalidArgument(`the content does not have the declared ${size} bytes`);
 }
 
 /** The segments of one part that a range touches. */
@@ -182,17 +218,20 @@ export class RangeDecryption {
       const [span] = this.#spans;
       assert(span !== undefined, "no more is read than the range needs");
       const neededBytes = Math.min(segmentBytes, span.size - span.index * segmentBytes) + overheadBytes;
-      let segment = stored.subarray(at, at + neededBytes - this.#filledBytes);
-      at += segment.length;
-      if (segment.length < neededBytes) {
-        this.#segment ??= Buffer.allocUnsafe(segmentBytes + overheadBytes);
-        this.#segment.set(segment, this.#filledBytes);
-        this.#filledBytes += segment.length;
-        if (this.#filledBytes < neededBytes) return;
-        this.#filledBytes = 0;
-        segment = this.#segment.subarray(0, neededBytes);
+      const taken = stored.subarray(at, at + neededBytes - this.#filledBytes);
+      at += taken.length;
+      if (taken.length === neededBytes) {
+        yield this.#open(span, taken);
+        continue;
       }
-      yield this.#open(span, segment);
+      const segment = (this.#segment ??= plainBuffers.take(neededBytes));
+      segment.set(taken, this.#filledBytes);
+      this.#filledBytes += taken.length;
+      if (this.#filledBytes < neededBytes) return;
+      const plaintext = this.#open(span, segment);
+      [this.#segment, this.#filledBytes] = [undefined, 0];
+      plainBuffers.giveBack(segment);
+      yield plaintext;
     }
   }
 
