@@ -70,6 +70,7 @@ export { decodeWords, encodeWord } from "./encoded-words.js";
 export { decrypt as decryptGcm, deriveKey, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
 export {
   isOtherAttempt,
+  hasSealedChecksums,
   keyedEtagOf,
   keyedHashOf,
   openChecksums,

@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
-import type { ByteSource } from "@quorumfs/client";
 import {
   AccessKeys,
   attributeOfEnvelope,
@@ -292,13 +291,10 @@ test("a write whose vote comes after the old key was called unneeded gets 503, a
   await s3.putObject({ Bucket: "files", Key: "late", Body: "late", ...kms });
   const put = gatewayFs.put.bind(gatewayFs);
   let rewrap: ReturnType<typeof run> | undefined;
-  const delayed = jest.spyOn(gatewayFs, "put").mockImplementation(async (name, content: ByteSource, options) => {
-    if (name !== "files/late") return put(name, content, options);
-    const writeTo = async (sink) => {
-      await content.writeTo(sink);
-      rewrap = await run(`kms rewrap ${flag}`);
-    };
-    return put(name, { writeTo }, options);
+  const delayed = jest.spyOn(gatewayFs, "put").mockImplementation(async (name, content, options) => {
+    // A small object is encrypted, and its key renewed, before the put.
+    if (name === "files/late") rewrap = await run(`kms rewrap ${flag}`);
+    return put(name, content, options);
   });
   const late = s3.putObject({ Bucket: "files", Key: "late", Body: "too late", ...kms });
   await expect(late.finally(() => delayed.mockRestore())).rejects.toMatchObject({ name: "ServiceUnavailable" });

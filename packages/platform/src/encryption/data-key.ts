@@ -85,6 +85,11 @@ export function sealChecksums(text: string, dataKey: Uint8Array, random: Random)
   return sealValue(Buffer.from(text), { key: dataKey, purpose: "checksums", random });
 }
 
+/** Not verified; see {@link openSealedAttribute}. */
+export function hasSealedChecksums({ attributes }: Pick<EncryptedFile, "attributes">): boolean {
+  return jsonFieldsOf(attributes[s3SealedAttribute])["sums"] !== undefined;
+}
+
 /** @throws QuorumError `corrupt` */
 export function openChecksums(sealed: string, { name, dataKey }: { name: string; dataKey: Uint8Array }): string {
   const text = openValue(sealed, { key: dataKey, purpose: "checksums" });

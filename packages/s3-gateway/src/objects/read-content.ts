@@ -1,7 +1,7 @@
 /** Reads an object's plaintext, however it is stored. */
 import type { FileInfo, GetOptions, ReadResult } from "@quorumfs/client";
 import { noop } from "@quorumfs/core";
-import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { type ContentFacts, factsOf, hasSealedChecksums } from "@quorumfs/platform";
 import { checkCustomerKey, ObjectKey } from "../encryption/object-key.js";
 import type { Call } from "../operations/call.js";
 import { type ObjectVersion, onVersion } from "./object-version.js";
@@ -26,7 +26,8 @@ export async function readContent(
     call.access.checkTags(version, file);
     check?.(file);
     const key = await ObjectKey.unwrap(call, file, customerKey);
-    facts = key.factsOf(file);
+    // The SDK verifies the sealed attribute too, so only its checksums are a reason to open it here.
+    facts = hasSealedChecksums(file) ? key.factsOf(file) : factsOf(file);
     return key.dataKey;
   };
   const download = await onVersion(version, (name, versionOption) =>

@@ -1,6 +1,7 @@
 /** Stores an object under a new data key. Each attempt has another key, and so other ciphertext. */
 import type { FileInfo, PutOptions } from "@quorumfs/client";
-import { type ContentFacts, factsOf } from "@quorumfs/platform";
+import { inlineBytesMax } from "@quorumfs/core";
+import { bytesOf, type ContentFacts, factsOf } from "@quorumfs/platform";
 import { factsOfBody, type RequestBody } from "../body/request-body.js";
 import type { ObjectKey } from "../encryption/object-key.js";
 import type { Call } from "../operations/call.js";
@@ -26,9 +27,9 @@ export async function putEncrypted(
   name: string,
   { key, body, attributes, ...options }: EncryptedPut,
 ): Promise<Written> {
-  const { fs, signal, context } = call;
+  const { fs, context } = call;
   call.holdMemory("encryption", body.size);
-  const { content, ...encrypted } = key.encrypt({
+  const { content, size, ciphertext } = key.encrypt({
     size: body.size,
     writeTo: async (sink) => {
       await body.writeTo(sink);
@@ -36,12 +37,14 @@ export async function putEncrypted(
     },
   });
   const facts = (): ContentFacts => ({ ...factsOfBody(body.check()), etag: key.etagOf(body.check().md5) });
-  const { file } = await fs.put(name, content, {
+  // Given as bytes, small content takes the SDK one call, and none of the work of a transfer.
+  const isSmall = size !== undefined && size <= inlineBytesMax;
+  const { file } = await fs.put(name, isSmall ? await bytesOf(content) : content, {
     keepOnFailure: false,
     ...options,
-    ...encrypted,
+    ciphertext,
+    ...(!isSmall && { signal: call.signal, ...(size !== undefined && { size }) }),
     ownUpload: ownUploadOf(call, { attributes }, () => body.check().md5),
-    signal,
     attributes: ({ etag }) => ({ ...attributes, ...key.attributesOf(etag, facts(), body.check().size) }),
   });
   // An earlier attempt may have stored the version, and the ETag depends on its data key.
