@@ -178,8 +178,9 @@ export function toFileInfo(bucket: string, file: WireFile): FileInfo {
   return versionId === undefined ? info : { ...info, versionId, ...(lock && { lock: toFileLock(lock) }) };
 }
 
+/** Changes `file`, which must be new: a listing would otherwise copy each entry. */
 export function addPlaintextSize<File extends FileInfo>(file: File): File {
-  return hasEnvelope(file) ? { ...file, plaintextSize: plaintextSizeOf(file) } : file;
+  return hasEnvelope(file) ? Object.assign(file, { plaintextSize: plaintextSizeOf(file) }) : file;
 }
 
 /** The end of 9999. Release 0.2.0 has stored later ends, with which the AWS SDKs cannot read an object. */

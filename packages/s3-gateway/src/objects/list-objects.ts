@@ -1,6 +1,5 @@
 /** ListObjects, ListObjectsV2, and ListObjectVersions: one listing, three XML formats. */
 import type { FileInfo, ListEntry, VersionEntry } from "@quorumfs/client";
-import { plaintextSizeOf } from "@quorumfs/core";
 import { factsOf } from "@quorumfs/platform";
 import { isoSecondsOf } from "../http/adapters/http-date.js";
 import type { Answer } from "../http/answer.js";
@@ -221,7 +220,7 @@ function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner, me
     : "";
   const owner = hasOwner ? ownerXml : "";
   // Use a single template, because each extra piece is a string that has to be allocated and later copied.
-  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${plaintextSizeOf(file)}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}${metadata?.get(file) ?? ""}`;
+  return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.plaintextSize ?? file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}${metadata?.get(file) ?? ""}`;
 }
 
 function commonPrefixesXml({ prefixes }: ListPage, encodeKey: ListRequest["encodeKey"]): readonly string[] {
