@@ -5,7 +5,6 @@ import { S3Error } from "../s3-error.js";
 
 /** A change usually propagates within milliseconds, but may take a second under load. */
 export const propagationMsMax = 5_000;
-const pollEveryMs = 10;
 
 /** A bucket exists with at least this revision of its settings, or is gone. */
 export interface BucketChange {
@@ -16,7 +15,7 @@ export interface BucketChange {
 export class BucketNames {
   /** Waits for the gateway's other threads, to any of which the client's next request may go. */
   readonly spread: (change: BucketChange) => Promise<void>;
-  readonly #fs: Pick<QuorumFs, "buckets">;
+  readonly #fs: Pick<QuorumFs, "buckets" | "gateways">;
   readonly #clock: Clock;
   /** The list that was last indexed. The client returns the same array until something changes. */
   #indexedList: readonly BucketInfo[] = [];
@@ -24,7 +23,11 @@ export class BucketNames {
   #areAudited = false;
   readonly #lookups = new Map<string, Promise<BucketInfo | undefined>>();
 
-  constructor(fs: Pick<QuorumFs, "buckets">, clock: Clock, spread: BucketNames["spread"] = async () => undefined) {
+  constructor(
+    fs: Pick<QuorumFs, "buckets" | "gateways">,
+    clock: Clock,
+    spread: BucketNames["spread"] = async () => undefined,
+  ) {
     this.spread = spread;
     this.#fs = fs;
     this.#clock = clock;
@@ -132,10 +135,11 @@ export class BucketNames {
       settingsRevision === "gone"
         ? !bucket
         : bucket !== undefined && (bucket.settingsRevision ?? 0) >= settingsRevision;
-    const deadlineMs = this.#clock.nowMs() + propagationMsMax;
-    while (!isSeen(this.find(name)) && this.#clock.nowMs() < deadlineMs) {
-      await new Promise<void>((resolve) => void this.#clock.after(pollEveryMs, resolve));
-    }
+    const patience = new AbortController();
+    const cancelTimer = this.#clock.after(propagationMsMax, () => patience.abort());
+    for (let revision = 0; !isSeen(this.find(name)) && !patience.signal.aborted;)
+      revision = await this.#fs.gateways.nextView(revision, patience.signal);
+    cancelTimer();
     return isSeen(this.find(name));
   }
 }

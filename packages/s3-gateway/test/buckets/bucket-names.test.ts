@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "@jest/globals";
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { Notifier, QuorumError } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { BucketNames, checkS3BucketName } from "../../src/buckets/bucket-names.js";
 
@@ -13,6 +13,7 @@ let known: readonly BucketInfo[];
 let existing: readonly BucketInfo[];
 let asked: number;
 let names: BucketNames;
+const views = new Notifier();
 
 beforeEach(() => {
   clock = new VirtualClock();
@@ -24,8 +25,19 @@ beforeEach(() => {
     if (found) return found;
     throw new QuorumError({ code: "not_found", message: `there is no bucket ${name}` });
   };
-  names = new BucketNames({ buckets: { known: () => known, info } } as unknown as QuorumFs, clock);
+  const nextView = (revision, signal) => views.next(signal).then(() => revision + 1);
+  names = new BucketNames(
+    { buckets: { known: () => known, info }, gateways: { nextView } } as unknown as QuorumFs,
+    clock,
+  );
 });
+
+function publishAfter(delayMs: number): void {
+  clock.after(delayMs, () => {
+    known = existing;
+    views.announce();
+  });
+}
 
 const none = { code: "NoSuchBucket" };
 
@@ -43,9 +55,21 @@ describe("bucket lookup", () => {
 
   test("waits for a bucket that another gateway has just created", async () => {
     existing = [...existing, bucket(3, "new")];
-    clock.after(50, () => (known = existing));
+    publishAfter(50);
     expect((await clock.settle(names.require("new"))).id).toBe(3);
     await expect(names.require("newer")).rejects.toMatchObject(none);
+  });
+
+  test("a deletion is answered as soon as the view has it", async () => {
+    const startMs = clock.nowMs();
+    existing = [];
+    publishAfter(1);
+    await clock.settle(names.untilGone("photos"));
+    expect(clock.nowMs() - startMs).toBe(1);
+  });
+
+  test("the wait for a view that never comes ends", async () => {
+    expect(await clock.settle(names.untilSeen({ name: "photos", settingsRevision: "gone" }))).toBe(false);
   });
 
   test("returns the new bucket after one is recreated under the same name", async () => {
