@@ -183,6 +183,10 @@ function isBlock(text: string): boolean {
   }
 }
 
+/** One step of a change asks for the same block many times. */
+let lastDecoded = { text: JSON.stringify(noVersion), block: noVersion };
+
 function decodeBlock(text: string): VersionBlock {
-  return JSON.parse(text) as VersionBlock;
+  if (text !== lastDecoded.text) lastDecoded = { text, block: JSON.parse(text) as VersionBlock };
+  return lastDecoded.block;
 }

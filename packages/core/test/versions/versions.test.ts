@@ -38,6 +38,12 @@ test("entries sort like their files, and newest first", () => {
   expect(paths.map((path) => Object.values(parseEntryPath(path)))).toEqual(entries);
 });
 
+test("a block that is asked for twice in a row is parsed once", () => {
+  const [first, second] = [live({ id: 1 }), live({ id: 2 })];
+  expect(blockOf(first)).toBe(blockOf(first));
+  expect([first, second, first].map((value) => blockOf(value).id)).toEqual([1, 2, 1]);
+});
+
 test.each(["", "0", "01", "-1", "1e3", "NULL", "9".repeat(16)])("%j is refused as a version id", (text) => {
   expect(() => parseVersionId(text)).toThrow("is not a version id");
 });
