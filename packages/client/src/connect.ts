@@ -191,7 +191,10 @@ function networkOf({ authority, certificate }: Login, log: Log): Network {
 }
 
 /** The caller did not ask for this login, so the error should say that it was used. */
-function withLoginHint({ code, message, details, cause }: QuorumError, path: string): QuorumError {
+function withLoginHint(error: QuorumError, path: string): QuorumError {
+  const { code, message, details, cause } = error;
+  // Followers have answered under this login's authority, so it is the right one.
+  if (details.notLeader) return error;
   const hint = `the login in ${path} was used; if it is for another cluster, remove it with \`quorumfs logout\``;
   return new QuorumError({ code, message: `${message} (${hint})`, details, cause });
 }

@@ -647,6 +647,7 @@ describe("doctor: checks", () => {
       "warning",
       /already/,
     ],
+    ["no disk that answers", { facts: { disks: [] } }, "disks", "warning", /no disk could be measured/],
     ["disks not measured", { facts: { disks: undefined } }, "disks", "ok", /--no-disk/],
     [
       "node with a lagging event loop",

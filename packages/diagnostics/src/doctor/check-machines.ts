@@ -97,7 +97,8 @@ export function checkDisks({ disks, status }: Facts): readonly CheckResult[] {
     return [];
   });
   const measurements = disks.flatMap(({ syncMs }) => (syncMs && syncMs.length > 0 ? [syncMs] : []));
-  if (measurements.length === 0) return faultsOrOk(faults, "no disk could be measured");
+  if (measurements.length === 0)
+    return faults.length > 0 ? faults : [warning("no disk could be measured", "try again when the DataNodes answer")];
   const slowestMedianMs = Math.max(...measurements.map(median));
   const worstMs = Math.max(...measurements.flat());
   return faultsOrOk(
