@@ -65,12 +65,11 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     for await (const copy of this.versions()) if (copy.isLatest && !copy.isMarker) yield copy;
   }
 
-  /** Checks the checksum of each block, but not the SHA-256, since the caller compares every byte with the original. */
+  /** Fails after the last byte unless the content is what was stored. */
   async read<Result>(copy: Copy, consume: (content: ByteSource) => Promise<Result>): Promise<Result> {
     const { cluster, call } = this.options;
     const dataKey = () => this.#dataKeyOf(copy);
-    const download = await cluster.read(this.nameOf(copy), { ...call, ...this.idOf(copy), dataKey });
-    return downloading(download, consume, { checksHash: false });
+    return downloading(await cluster.read(this.nameOf(copy), { ...call, ...this.idOf(copy), dataKey }), consume);
   }
 
   async factsOf(copy: Copy): Promise<ContentFacts> {
