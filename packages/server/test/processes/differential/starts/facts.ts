@@ -57,9 +57,10 @@ async function awaitS3(
   const ports = async () =>
     command.port ? [command.port, 9000, Number(other.address.slice(1))] : await listeningPorts(machine);
   const healthy = async () => answering(machine, await ports(), "/minio/health/cluster");
-  const hasGivenUp = () => store.hasEnded() || endlessWait.test(store.output());
+  const logged = async () => (command.args.includes("--log-dir") ? machine.run("grep", "-rh", "", "logs") : "");
+  const hasGivenUp = async () => store.hasEnded() || endlessWait.test(store.output() + (await logged()));
   const untilEndOr = (what: string, condition: () => Promise<boolean>) =>
-    waitUntil(what, async () => hasGivenUp() || (await condition()), startMsMax).catch((cause) => {
+    waitUntil(what, async () => (await hasGivenUp()) || (await condition()), startMsMax).catch((cause) => {
       throw new Error(`${name} has neither ended nor started:\n${store.output()}`, { cause });
     });
   // Both stores print this line once they have set up everything, but some flags keep MinIO from that.
@@ -70,7 +71,7 @@ async function awaitS3(
   if (name === "minio" && command.consolePort && !isConsoleOff)
     await untilEndOr("the console listens", async () => (await listeningPorts(machine)).includes(command.consolePort));
   // Unlike the check above, this one cannot fail because the machine is busy.
-  return hasGivenUp() ? [] : answering(machine, await ports(), "/minio/health/live");
+  return (await hasGivenUp()) ? [] : answering(machine, await ports(), "/minio/health/live");
 }
 
 async function factsOf(machine: Machine, { pairs, consolePort }: Spelled, urls: readonly string[]): Promise<Facts> {
