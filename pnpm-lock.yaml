@@ -15,8 +15,8 @@ importers:
         specifier: 1.16.0
         version: 1.16.0
       '@fastify/busboy':
-        specifier: 3.2.7
-        version: 3.2.7
+        specifier: 3.2.8
+        version: 3.2.8
       '@grpc/grpc-js':
         specifier: 1.14.7
         version: 1.14.7
@@ -517,8 +517,8 @@ importers:
   packages/s3-gateway:
     dependencies:
       '@fastify/busboy':
-        specifier: 3.2.7
-        version: 3.2.7
+        specifier: 3.2.8
+        version: 3.2.8
       '@quorumfs/client':
         specifier: workspace:*
         version: link:../client
@@ -1414,8 +1414,8 @@ packages:
       '@noble/hashes':
         optional: true
 
-  '@fastify/busboy@3.2.7':
-    resolution: {integrity: sha512-IVR+ecpSAJX1VOn0VsDccT8dIqgekrpzxgDrZxdZoz+DCYh3OyYyaBS52zsz+qu6ruPeMrFo2fjZoMvp8SLYnQ==}
+  '@fastify/busboy@3.2.8':
+    resolution: {integrity: sha512-KQM49MC6/aLsvXsxRZ7HB+5pohr5C1BmDbUzTgO6i28Jpeix0M4g2VwdGkj9ZvK+d2M7bKKB8wgp6k9mlGCb6g==}
 
   '@grpc/grpc-js@1.14.7':
     resolution: {integrity: sha512-W4W/fcBMGRVtG6dW2c7cw2mnpS3hvbBd+oQXjh2iYFTZDk1JJmcNqkM5KSaPubQpamlUUurrlb7G1s9NJeERmQ==}
@@ -5187,7 +5187,7 @@ snapshots:
 
   '@exodus/bytes@1.16.0': {}
 
-  '@fastify/busboy@3.2.7': {}
+  '@fastify/busboy@3.2.8': {}
 
   '@grpc/grpc-js@1.14.7':
     dependencies:
