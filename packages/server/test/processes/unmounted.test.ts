@@ -105,6 +105,28 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     expect(server.stderr).not.toMatch(/^ +at /m);
   });
 
+  test("a server waits although its other roles have written below the mount point", async () => {
+    const startServer = () => start("server", "server mnt/disk1/data", { QUORUMFS_ONE_PROCESS: "false" });
+    await sh("mount --bind drives/1 mnt/disk1");
+    await storeNote(startServer());
+    {
+      await using running = startServer();
+      await running.said(ready);
+      await sh("umount --lazy mnt/disk1");
+      await running.said(/process-exited process=datanode .*no longer mounted/);
+      await running.said(waits("mnt/disk1"));
+    }
+    const before = await filesOnSystemDisk();
+    expect(before).not.toBe("");
+
+    await using server = startServer();
+    await server.said(waits("mnt/disk1"));
+    expect(await filesOnSystemDisk()).toBe(before);
+    await sh("mount --bind drives/1 mnt/disk1");
+    await server.said(ready);
+    expect(await s3("notes/a")).toBe("milk");
+  });
+
   test("a server waits if its home is on a drive that is missing too", async () => {
     const startServer = () => start("server", "server mnt/disk1/data");
     await sh("mount --bind drives/1 mnt/disk1;  mount --bind drives/2 home");
