@@ -31,12 +31,12 @@ export function foundingObstacle(self: PeerState, others: readonly PeerAnswer[])
   if (!isListed) return `a running cluster: this machine, ${self.address}, is not one of --peers`;
   const states = others.filter((answer) => "peers" in answer);
   const member = states.find(({ isEmpty }) => !isEmpty);
-  if (member) return `a SuperNode of the cluster that ${member.address} belongs to`;
+  if (member) return `a SuperNode of the existing cluster: ${member.address} belongs to it`;
   const problems = others.flatMap((answer) => {
     if ("failure" in answer) return [`${answer.address} ${answer.failure}`];
     const peers = answer.peers.join(",");
     return peers === self.peers.join(",") ? [] : [`${answer.address} has other --peers: ${peers}`];
   });
   if (problems.length > 0) return `a running cluster, or all peers to found a new one: ${problems.join("; ")}`;
-  return self.peers[0] === self.address ? undefined : `${self.peers[0]} to found the cluster`;
+  return self.peers[0] === self.address ? undefined : `the first peer to found the cluster: ${self.peers[0]}`;
 }

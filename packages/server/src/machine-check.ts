@@ -16,7 +16,10 @@ import {
 } from "./readiness.js";
 import type { Roles } from "./roles.js";
 
-/** A phrase that completes "waiting for ..."; undefined if there is nothing to wait for. */
+/**
+ * A phrase that completes "waiting for ..."; undefined if there is nothing to wait for. Anybody may read it up to the first
+ * colon or semicolon, so machines, buckets and files come after that.
+ */
 export type Obstacle = string | undefined;
 
 export interface CheckOptions {
@@ -93,5 +96,5 @@ export function clusterObstacle({ outdated, layout, condition }: ClusterStatus):
 export function obstacleOfFailure(thrown: unknown, config: ServerConfig): string {
   const { code, message } = QuorumError.from(thrown);
   if (code !== "unavailable") return `the cluster: ${message}`;
-  return `a majority of the SuperNodes at ${endpointsOf(config).join(",")}`;
+  return `a majority of the SuperNodes: they are at ${endpointsOf(config).join(",")}`;
 }

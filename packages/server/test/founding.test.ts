@@ -17,7 +17,7 @@ describe("founding", () => {
   });
 
   test("a machine that is not the first peer never founds a cluster", () => {
-    expect(foundingObstacle(b, [a, c])).toBe("a:7000 to found the cluster");
+    expect(foundingObstacle(b, [a, c])).toBe("the first peer to found the cluster: a:7000");
     expect(foundingObstacle({ ...a, address: "d:7000" }, [a, b, c])).toContain("is not one of --peers");
   });
 
@@ -26,7 +26,7 @@ describe("founding", () => {
   });
 
   test("a first peer that has lost its disk waits for the cluster of the others", () => {
-    expect(foundingObstacle(a, [b, { ...c, isEmpty: false }])).toContain("that c:7000 belongs to");
+    expect(foundingObstacle(a, [b, { ...c, isEmpty: false }])).toContain("cluster: c:7000 belongs to it");
   });
 
   test("two machines that each list themselves first do not found a cluster", () => {
