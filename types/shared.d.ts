@@ -5600,6 +5600,8 @@ export interface Layout {
   show(options?: OperationOptions): Promise<LayoutInfo>;
   /** Whether the cluster has only one DataNode, according to this client's cached view. */
   hasSingleNode(): boolean;
+  /** The DataNodes and their machines, according to this client's cached view. It needs no SuperNode. */
+  knownNodes(): readonly Pick<NodeInfo, "id" | "address" | "host">[];
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
   /** Where the copies, the shards and the voting SuperNodes are, and what is down. Suspect DataNodes count as down. */

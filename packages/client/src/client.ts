@@ -249,7 +249,13 @@ export class Client implements QuorumFs {
       closed: this.#closeController.signal,
     };
     this.uploads = this.#transfers.uploads;
-    this.layout = layoutOf({ control: this.#control, nodeCount: () => dataNodes.targets.size, clock, random });
+    this.layout = layoutOf({
+      control: this.#control,
+      nodeCount: () => dataNodes.targets.size,
+      view: () => this.#clusterWatch.view,
+      clock,
+      random,
+    });
     const nodes = () => new Map([...dataNodes.targets].map(([id, { bulk }]) => [id, bulk]));
     this.buckets = bucketsOf({
       log: options.log,

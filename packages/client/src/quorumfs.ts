@@ -429,6 +429,9 @@ export interface Layout {
   /** Whether the cluster has only one DataNode, according to this client's cached view. */
   hasSingleNode(): boolean;
 
+  /** The DataNodes and their machines, according to this client's cached view. It needs no SuperNode. */
+  knownNodes(): readonly Pick<NodeInfo, "id" | "address" | "host">[];
+
   /** The DataNodes that vote on each partition, by partition number; empty while the cluster is forming. */
   partitions(options?: OperationOptions): Promise<readonly PartitionInfo[]>;
 

@@ -12,6 +12,7 @@ import {
 import { command, group } from "../command.js";
 import type { Context } from "../context.js";
 import { parseMoment } from "../options/moment.js";
+import { type KnownNodes, nodeName } from "../output/node-name.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
 import { Reported } from "../transfer/for-each-file.js";
@@ -163,7 +164,7 @@ const verify = command({
   async run(_input, context) {
     const cluster = await context.cluster();
     const checks = await cluster.audit.verify({ signal: context.signal });
-    await showChecks(context, checks);
+    await showChecks(context, checks, cluster.layout.knownNodes());
   },
 });
 
@@ -185,20 +186,21 @@ const accept = command({
     if (reason === undefined) throw invalidArgument("--reason is missing; say why the entries are missing or changed");
     const cluster = await context.cluster();
     const accepted = await cluster.audit.accept(node, { reason, signal: context.signal });
-    const lines = accepted.map((finding) => `accepted for ${findingLine(node, finding)}`);
-    await context.printer.one({ node, accepted }, lines.join("\n") || `node ${node}: there is nothing to accept`);
+    const name = nodeName(cluster.layout.knownNodes(), node);
+    const lines = accepted.map((finding) => `accepted for ${findingLine(name, finding)}`);
+    await context.printer.one({ node, accepted }, lines.join("\n") || `${name}: there is nothing to accept`);
   },
 });
 
 type CompletedCheck = Exclude<AuditCheck, { readonly error: QuorumError }>;
 
-async function showChecks({ printer }: Context, checks: readonly AuditCheck[]): Promise<void> {
+async function showChecks({ printer }: Context, checks: readonly AuditCheck[], known: KnownNodes): Promise<void> {
   const completedChecks = checks.filter((check): check is CompletedCheck => check.error === undefined);
   if (printer.format === "table") {
     const lines = completedChecks.flatMap(({ node, keptBy, findings, accepted = [] }) => [
-      ...(keptBy === undefined ? [] : [`node ${node} has left the cluster; node ${keptBy} keeps its log`]),
-      ...accepted.map((finding) => acceptedLine(node, finding)),
-      ...findings.map((finding) => findingLine(node, finding)),
+      ...(keptBy === undefined ? [] : [`node ${node} has left the cluster; ${nodeName(known, keptBy)} keeps its log`]),
+      ...accepted.map((finding) => acceptedLine(nodeName(known, node), finding)),
+      ...findings.map((finding) => findingLine(nodeName(known, node), finding)),
     ]);
     if (completedChecks.length > 0) await printer.one({}, [checkTable(completedChecks), ...lines].join("\n"));
   } else {
@@ -233,13 +235,13 @@ function checkTable(completedChecks: readonly CompletedCheck[]): string {
   );
 }
 
-function findingLine(node: number, { after, before, message }: AuditFinding): string {
+function findingLine(name: string, { after, before, message }: AuditFinding): string {
   const times = [...(after ? [`after ${timeText(after)}`] : []), ...(before ? [`before ${timeText(before)}`] : [])];
-  return `node ${node}: ${message}${times.length === 0 ? "" : ` (${times.join(", ")})`}`;
+  return `${name}: ${message}${times.length === 0 ? "" : ` (${times.join(", ")})`}`;
 }
 
-function acceptedLine(node: number, { message, at, by, reason }: AcceptedAuditFinding): string {
-  return printable(`node ${node}: ${message} (accepted ${timeText(at)} by ${by}: ${reason})`);
+function acceptedLine(name: string, { message, at, by, reason }: AcceptedAuditFinding): string {
+  return printable(`${name}: ${message} (accepted ${timeText(at)} by ${by}: ${reason})`);
 }
 
 export const audit = group({

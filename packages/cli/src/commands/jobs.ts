@@ -2,6 +2,7 @@ import type { JobInfo, JobReport } from "@quorumfs/client";
 import { durationText, formatBytes, parseBytes, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
+import { nodeName } from "../output/node-name.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
@@ -21,14 +22,18 @@ const list = command({
   ],
   async run({ values: { node: ids } }, context) {
     const { printer } = context;
-    const report = await (await context.cluster()).jobs.list({ ...operationOptions(context), ...nodesOf(ids) });
+    const cluster = await context.cluster();
+    const report = await cluster.jobs.list({ ...operationOptions(context), ...nodesOf(ids) });
     const nodes = report.nodes.map(({ error, ...rest }) => ({
       ...rest,
       error: error && { code: error.code, message: error.message },
     }));
     await printer.one({ ...report, nodes }, reportText(report));
+    const known = cluster.layout.knownNodes();
     const failures = report.nodes.flatMap(({ node, error }) =>
-      error ? new QuorumError({ code: error.code, message: `node ${node}: ${error.message}`, cause: error }) : [],
+      error
+        ? new QuorumError({ code: error.code, message: `${nodeName(known, node)}: ${error.message}`, cause: error })
+        : [],
     );
     for (const error of failures) printer.problem(error);
     const [first] = failures;

@@ -297,7 +297,7 @@ const revoke = command({
         "A policy or an ACL can still open a bucket; `quorumfs bucket set --public none` ends that.",
       );
     }
-    noteUnreached(context.printer, { unreached });
+    noteUnreached(context.printer, { unreached }, cluster.layout.knownNodes());
     if (!unreached.includes(0)) await noteUnconfirmed(context);
   },
 });

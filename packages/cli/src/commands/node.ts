@@ -1,10 +1,11 @@
-import { byMachine, QuorumError, whereText } from "@quorumfs/core";
+import { byMachine, QuorumError } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
 import { applyChange, applyFlags, planFlag, showPlan } from "../layout/apply-change.js";
 import { idsOf, replacementChanges, roleChanges } from "../layout/node-names.js";
+import { nodeName } from "../output/node-name.js";
 import { nodeTable } from "../output/node-table.js";
 import { mayStop } from "./may-stop.js";
 
@@ -143,7 +144,7 @@ const trust = command({
       const message = `no DataNode named ${operands.join(" or ")} runs and waits for others; see quorumfs status`;
       throw new QuorumError({ code: "precondition_failed", message });
     }
-    const names = named(waiting, nodes);
+    const names = nodeName(nodes, ...waiting);
     const question = `If ${names} was restored from a copy, reads may return old versions. Let it serve?`;
     if (!yes) await confirm(context, question, { effect: "may serve old versions" });
     for (const id of waiting) await cluster.recovery.trustStore(id, call);
@@ -169,7 +170,7 @@ const confirmNodes = command({
       throw new QuorumError({ code: "precondition_failed", message });
     }
     await cluster.keys.confirmNodes(ids, call);
-    await context.printer.one({ confirmed: ids }, `${named(ids, nodes)} confirmed`);
+    await context.printer.one({ confirmed: ids }, `${nodeName(nodes, ...ids)} confirmed`);
   },
 });
 
@@ -199,7 +200,7 @@ async function change(
   for (const { node, role } of changes) {
     if (role !== "leaving" || nodes.find(({ id }) => id === node)?.state !== "down") continue;
     context.printer.note(
-      `quorumfs: ${named([node], nodes)} is down; it stays in the cluster until it is back and has handed over what only it may have; ` +
+      `quorumfs: ${nodeName(nodes, node)} is down; it stays in the cluster until it is back and has handed over what only it may have; ` +
         "if it will never come back, add --lost",
     );
   }
@@ -210,15 +211,10 @@ async function change(
       ? {}
       : {
           caution:
-            `this confirms that ${named(lostIds, nodes)} will never run again: writes that only lost nodes have are lost, and ` +
+            `this confirms that ${nodeName(nodes, ...lostIds)} will never run again: writes that only lost nodes have are lost, and ` +
             "a node that comes back with that id is refused",
         };
   await applyChange(context, { changes, ...caution, yes, detach });
-}
-
-/** Such as `node 2 on n3`. */
-function named(ids: readonly number[], nodes: readonly NodeInfo[]): string {
-  return `node ${ids.join(", ")}${whereText(ids.flatMap((id) => nodes.find((node) => node.id === id) ?? []))}`;
 }
 
 /** Reports what the SuperNode would reject, with advice. @throws QuorumError `not_found`, `precondition_failed` */
@@ -237,7 +233,7 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
     if (role !== "lost" || state === "down") continue;
     throw new QuorumError({
       code: "precondition_failed",
-      message: `${named([node], nodes)} is ${state}, not lost; without --lost it hands over its files itself`,
+      message: `${nodeName(nodes, node)} is ${state}, not lost; without --lost it hands over its files itself`,
     });
   }
 }

@@ -4,6 +4,7 @@ import { quarantineText } from "@quorumfs/diagnostics";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { applyFlags } from "../layout/apply-change.js";
+import { type KnownNodes, nodeName } from "../output/node-name.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
 import { nodeOption, nodesOf } from "./scrub.js";
 
@@ -28,7 +29,7 @@ const empty = command({
     const cluster = await context.cluster();
     if (!values.yes) await confirm(context, "Delete what has been set aside, for ever?");
     const results = await cluster.quarantine.empty(options);
-    const rows = printer.rows<Emptied>({ line: emptiedText });
+    const rows = printer.rows<Emptied>({ line: (result) => emptiedText(result, cluster.layout.knownNodes()) });
     for (const result of results) if (!result.error) await rows.add(result);
     await rows.end();
     const failures = results.flatMap(({ error }) => error ?? []);
@@ -38,8 +39,8 @@ const empty = command({
   },
 });
 
-function emptiedText({ node, before, after }: Emptied): string {
-  const removed = `node ${node}: ${formatBytes(Math.max(0, before.bytes - after.bytes))} removed`;
+function emptiedText({ node, before, after }: Emptied, known: KnownNodes): string {
+  const removed = `${nodeName(known, node)}: ${formatBytes(Math.max(0, before.bytes - after.bytes))} removed`;
   if (after.chunks + after.stores === 0) return removed;
   return `${removed}; kept ${quarantineText(after)}, because a file needs it or the cluster is not in sync`;
 }

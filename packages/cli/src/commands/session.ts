@@ -30,7 +30,7 @@ const revoke = command({
     const result = await cluster.access.revokeSessions(target, operationOptions(context));
     const what = session === undefined ? `the sessions of ${person} in role ${role}` : `session ${session}`;
     await context.printer.one({ ...target, revoked: true, ...result }, `${what} revoked`);
-    noteUnreached(context.printer, result);
+    noteUnreached(context.printer, result, cluster.layout.knownNodes());
   },
 });
 

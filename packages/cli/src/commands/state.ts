@@ -1,9 +1,10 @@
 import type { FileState, StateOptions, StateQuery, StateSummary } from "@quorumfs/client";
-import { countText, formatBytes, invalidArgument, parseBytes } from "@quorumfs/core";
+import { countText, formatBytes, invalidArgument, nameNodes, parseBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { allOption } from "../options/shared-options.js";
 import { splitRemote } from "../transfer/remote-files.js";
+import type { KnownNodes } from "../output/node-name.js";
 import { nodesText, printable, shellQuote } from "../output/wording.js";
 
 export const state = command({
@@ -54,7 +55,8 @@ export const state = command({
     const startAfter = after === undefined ? {} : { after };
     const totalsQuery = cluster.state({ ...filter, ...startAfter, totalsOnly: true, signal: context.signal });
     const totals = await withProgress(context, totalsQuery, () => totalsQuery.totals());
-    if (values.totals) return await context.printer.one({ totals }, totalsText(totals));
+    const text = totalsText(totals, cluster.layout.knownNodes());
+    if (values.totals) return await context.printer.one({ totals }, text);
 
     const query = cluster.state({
       ...filter,
@@ -65,7 +67,7 @@ export const state = command({
     const rows = context.printer.rows<FileState>({
       line: lineOf,
       under: "files",
-      first: { value: { totals }, text: `${totalsText(totals)}\n` },
+      first: { value: { totals }, text: `${text}\n` },
     });
     // Show the totals while the first rows are still being fetched.
     await context.printer.flush();
@@ -121,7 +123,7 @@ function lineOf({ name, version, size, holders, behind }: FileState): string {
   return `${formatBytes(size).padStart(10)}  ${`version ${version}`.padEnd(18)}  on ${nodesText(holders)}${behindText}  ${printable(name)}`;
 }
 
-function totalsText(summary: StateSummary): string {
+function totalsText(summary: StateSummary, known: KnownNodes): string {
   const { files, bytes, olderVersions, olderBytes = 0, underReplicated, unreachable } = summary;
   const older = olderVersions ? `${countText(olderVersions, "older version")}, ${formatBytes(olderBytes)}, ` : "";
   const copies =
@@ -129,7 +131,7 @@ function totalsText(summary: StateSummary): string {
   const missing =
     unreachable.length === 0
       ? ""
-      : `; DataNodes ${nodesText(unreachable)} did not answer, so files that only they have are missing`;
+      : `; ${nameNodes(known, ...unreachable.toSorted((a, b) => a - b))} did not answer, so files that only ${unreachable.length === 1 ? "it has" : "they have"} are missing`;
   return `${files} ${files === 1 ? "file" : "files"}, ${formatBytes(bytes)}, ${older}${copies}${missing}`;
 }
 

@@ -3,6 +3,7 @@ import { durationText, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
+import { nodeName } from "../output/node-name.js";
 import { tableText } from "../output/table.js";
 import { timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
@@ -45,7 +46,9 @@ async function timesOf(context: Context): Promise<readonly NodeTime[]> {
 }
 
 /** Nodes that failed are reported last, and determine the exit code. */
-async function show({ printer }: Context, nodes: readonly NodeTime[]): Promise<void> {
+async function show(context: Context, nodes: readonly NodeTime[]): Promise<void> {
+  const { printer } = context;
+  const known = (await context.cluster()).layout.knownNodes();
   const answers = nodes.flatMap(({ node, time }) => (time ? [{ node, ...time }] : []));
   const rows = answers.map(({ node, state, at, machineAheadMs: ms }) => [
     node,
@@ -55,7 +58,9 @@ async function show({ printer }: Context, nodes: readonly NodeTime[]): Promise<v
   ]);
   await printer.one({ nodes: answers }, tableText(["NODE", "STATE", "TIME", "OWN CLOCK"], rows));
   const failures = nodes.flatMap(({ node, error }) =>
-    error ? new QuorumError({ code: error.code, message: `node ${node}: ${error.message}`, cause: error }) : [],
+    error
+      ? new QuorumError({ code: error.code, message: `${nodeName(known, node)}: ${error.message}`, cause: error })
+      : [],
   );
   for (const error of failures) printer.problem(error);
   const [first] = failures;

@@ -2,6 +2,7 @@
 import type { UnconfirmedServers } from "@quorumfs/client";
 import { lastingAccountsText, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
+import { type KnownNodes, nodeName } from "./node-name.js";
 
 type Unconfirmed = UnconfirmedServers | { readonly reason: string };
 
@@ -9,20 +10,22 @@ type Unconfirmed = UnconfirmedServers | { readonly reason: string };
 export async function printAccessChange(context: Context, value: object, text: string): Promise<void> {
   const unconfirmed = await awaitServers(context);
   await context.printer.one({ ...value, ...(unconfirmed && { unconfirmed }) }, text);
-  report(context, unconfirmed);
+  await report(context, unconfirmed);
 }
 
 /** For a command whose result must not wait, as one with a secret that is shown only once. */
 export async function noteUnconfirmed(context: Context): Promise<void> {
-  report(context, await awaitServers(context));
+  await report(context, await awaitServers(context));
 }
 
 /** Servers that are down fail no command, or no script could change a key while a machine is off. */
-function report({ printer }: Context, unconfirmed: Unconfirmed | undefined): void {
+async function report(context: Context, unconfirmed: Unconfirmed | undefined): Promise<void> {
   if (!unconfirmed) return;
-  const message = unconfirmedText(unconfirmed);
-  if ("nodes" in unconfirmed && unconfirmed.isAnyUp) throw new QuorumError({ code: "unknown_outcome", message });
-  printer.note(message);
+  if ("reason" in unconfirmed)
+    return context.printer.note(`The change is stored, but no server has confirmed it: ${unconfirmed.reason}`);
+  const message = unconfirmedText(unconfirmed, (await context.cluster()).layout.knownNodes());
+  if (unconfirmed.isAnyUp) throw new QuorumError({ code: "unknown_outcome", message });
+  context.printer.note(message);
 }
 
 /** After these users have got new secrets. Never throws, since one of them may be the caller. */
@@ -45,10 +48,9 @@ async function awaitServers(context: Context): Promise<Unconfirmed | undefined> 
   }
 }
 
-function unconfirmedText(unconfirmed: Unconfirmed): string {
-  if ("reason" in unconfirmed) return `The change is stored, but no server has confirmed it: ${unconfirmed.reason}`;
+function unconfirmedText(unconfirmed: UnconfirmedServers, known: KnownNodes): string {
   const { nodes, gateways } = unconfirmed;
-  const names = [...nodes.map((id) => `node ${id}`), ...gateways.map((address) => `the gateway at ${address}`)];
+  const names = [...nodes.map((id) => nodeName(known, id)), ...gateways.map((address) => `the gateway at ${address}`)];
   const meaning = unconfirmed.isAnyUp
     ? "The change is stored, but they may still go by the earlier rights."
     : "A server that is cut off from all others keeps the earlier rights.";

@@ -1,4 +1,5 @@
 import type { AccessKeyInfo, KeyGrants, RevocationResult } from "@quorumfs/client";
+import { type KnownNodes, nodeName } from "./node-name.js";
 import type { Printer } from "./printer.js";
 import { printable, timeText } from "./wording.js";
 
@@ -35,8 +36,8 @@ export function grantsText(holder: KeyGrants & { readonly allow: readonly string
   return [...sources, ...(limit ? ["(with a limit)"] : [])].join("  ") || "-";
 }
 
-export function noteUnreached(printer: Printer, { unreached }: RevocationResult): void {
+export function noteUnreached(printer: Printer, { unreached }: RevocationResult, known: KnownNodes): void {
   if (unreached.length === 0) return;
-  const names = unreached.map((node) => (node === 0 ? "the SuperNode" : `node ${node}`)).join(", ");
+  const names = unreached.map((node) => (node === 0 ? "the SuperNode" : nodeName(known, node))).join(", ");
   printer.note(`Not reached: ${names}. They will learn of the revocation from other nodes, or when they are back.`);
 }

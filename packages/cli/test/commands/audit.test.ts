@@ -3,6 +3,7 @@ import type { AuditCheck, AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/cli
 import { QuorumError } from "@quorumfs/core";
 import { CliBench } from "@quorumfs/test-support/cli";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
+import { MemoryLayout } from "../fakes/memory-layout.js";
 
 const entry: AuditEntry = {
   node: 2,
@@ -127,4 +128,11 @@ test("verify fails on a missing log until it is accepted, and still lists it aft
     code: 0,
     out: expect.stringContaining("its log is missing (accepted 1970-01-01 00:00:00Z by access key ada: disk failed)"),
   });
+});
+
+test("verify and accept name the machine of a member", async () => {
+  const layout = Object.assign(new MemoryLayout(), { known: [{ id: 2, address: "n3:7100" }] });
+  const checks = [{ ...sound, node: 4, keptBy: 2, findings: [missing] }];
+  expect((await run({ layout, checks }, "verify")).out).toContain("node 2 on n3 keeps its log\nnode 4: its log");
+  expect((await run({ layout }, "accept", "2", "--reason", "lost")).out).toContain("accepted for node 2 on n3: ");
 });

@@ -186,7 +186,7 @@ describe("output", () => {
     [{ files: 1, bytes: 5, underReplicated: 1 }, "1 file, 5 B, 1 with fewer copies than they should have\n"],
     [
       { unreachable: [2, 3] },
-      "2 files, 1.0 MiB, all fully replicated; DataNodes 2, 3 did not answer, so files that only they have are missing\n",
+      "2 files, 1.0 MiB, all fully replicated; DataNodes 2, 3 on node2, node3 did not answer, so files that only they have are missing\n",
     ],
   ])("--totals prints %j as %j", async (change, text) => {
     told = { ...summary, ...change };

@@ -56,6 +56,9 @@ export const done = changeOf({
 
 /** A layout that changes as the test says. */
 export class MemoryLayout implements Layout {
+  /** What `knownNodes` answers. */
+  known: ReturnType<Layout["knownNodes"]> = [];
+  readonly knownNodes = () => this.known;
   readonly applied: { readonly changes: readonly NodeChange[]; readonly baseLayout: number | undefined }[] = [];
   /** What `plan` answers. */
   planned: LayoutPlan = plan;

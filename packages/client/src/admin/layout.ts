@@ -2,11 +2,13 @@ import {
   assignmentsOf,
   completeQuorum,
   type Clock,
+  hostOf,
   invalidArgument,
   type Random,
   requireWholeNumber,
 } from "@quorumfs/core";
 import { AdminServiceService, NodeState, SuperNodeServiceService } from "@quorumfs/proto";
+import type { ClusterView } from "../cluster/cluster-view.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
 import { resumedStream } from "../cluster/resumed-stream.js";
 import { hasEnded, type LayoutChange, type NodeChange } from "../model/layout.js";
@@ -18,6 +20,7 @@ import { required } from "../model/required.js";
 
 export interface LayoutOptions {
   readonly nodeCount: () => number;
+  readonly view: () => ClusterView | undefined;
   readonly control: ControlPlane;
   readonly clock: Clock;
   readonly random: Random;
@@ -28,6 +31,12 @@ export function layoutOf(options: LayoutOptions): Layout {
   const { control } = options;
   const layout: Layout = {
     hasSingleNode: () => options.nodeCount() === 1,
+    knownNodes: () =>
+      Array.from(options.view()?.nodes.values() ?? [], (node) => ({
+        id: node.id,
+        address: node.address,
+        host: hostOf(node),
+      })),
     show: async (call = {}) => toLayoutInfo(await control.ask(AdminServiceService.getLayout, {}, call)),
     partitions: async (call = {}) => {
       const { cluster } = await control.ask(AdminServiceService.getStatus, {}, call);

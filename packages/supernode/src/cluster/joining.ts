@@ -15,6 +15,7 @@ import {
   rollbackEvidence,
   sameBytes,
   type StoreFault,
+  whereText,
 } from "@quorumfs/core";
 import type { JoinRequest } from "@quorumfs/proto";
 import { isContainerId } from "@quorumfs/security";
@@ -181,7 +182,7 @@ function idFor(view: JoinView, request: JoinRequest): NodeId {
     if (sameStore && sameStore.id !== requestedId) {
       throw refuse(
         "permission_denied",
-        `this store belongs to node ${sameStore.id}, so it cannot join as node ${requestedId}`,
+        `this store belongs to ${named(sameStore)}, so it cannot join as node ${requestedId}`,
       );
     }
     if (!sameStore) checkMemberLimit(view);
@@ -208,7 +209,7 @@ function checkSameNode(view: JoinView, existing: Member, request: JoinRequest): 
   if (isStoreKnown && !sameBytes(existing.storeId, request.storeId)) {
     throw refuse(
       "permission_denied",
-      `node ${id} has a different store; to join as a new node after losing a store, start it without --node-id`,
+      `${named(existing)} has a different store; to join as a new node after losing a store, start it without --node-id`,
       "number_taken",
     );
   }
@@ -269,12 +270,12 @@ function checkCertificate(view: JoinView, id: NodeId, certificateId: string): Me
   if (!owner.isRolledBack) {
     throw refuse(
       "permission_denied",
-      `this DataNode has the certificate of node ${owner.id}, but another store; if no other node has its files, ` +
+      `this DataNode has the certificate of ${named(owner)}, but another store; if no other node has its files, ` +
         `first save them with \`quorumfs salvage\`; ${advice}`,
     );
   }
   if (view.healthOf(owner.id) === "up") {
-    throw refuse("unavailable", `this DataNode has the certificate of node ${owner.id}, which is up`);
+    throw refuse("unavailable", `this DataNode has the certificate of ${named(owner)}, which is up`);
   }
   return owner;
 }
@@ -285,4 +286,9 @@ function refuse(
   storeFault?: StoreFault,
 ): QuorumError {
   return new QuorumError({ code, message, details: storeFault === undefined ? {} : { storeFault } });
+}
+
+/** Such as `node 2 on n3`. */
+function named(member: Member): string {
+  return `node ${member.id}${whereText([member])}`;
 }

@@ -65,7 +65,7 @@ describe("join", () => {
   test("a member's certificate is accepted only with that member's own store", () => {
     const known = view([member(1, { certificateId: "n1" })]);
     expect(admit(known, request({ storeId: store(1), incarnation: 5, address: "host:1" }), "n1").member.id).toBe(1);
-    expect(() => admit(known, request({}), "n1")).toThrow("has the certificate of node 1, but another store");
+    expect(() => admit(known, request({}), "n1")).toThrow("has the certificate of node 1 on host, but another store");
   });
 
   test("the certificate of a rolled-back member passes to its new store, unless the member is up", () => {
@@ -74,7 +74,7 @@ describe("join", () => {
       member: { id: 2, certificateId: "n1" },
       displaced: [{ id: 1, certificateId: "", address: "host:1" }],
     });
-    expect(() => admit(view(members), request({}), "n1")).toThrow("node 1, which is up");
+    expect(() => admit(view(members), request({}), "n1")).toThrow("node 1 on host, which is up");
   });
 
   test("the certificate of a lost node is refused, before and after the node has left", () => {

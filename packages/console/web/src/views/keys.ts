@@ -10,6 +10,7 @@ import { confirm } from "../ui/confirm.js";
 import { keyed, slot } from "../ui/dynamic.js";
 import { errorNote } from "../ui/failure.js";
 import { textField } from "../ui/fields.js";
+import { onMachine } from "../ui/on-machine.js";
 import { formatCount } from "../ui/format.js";
 import { type Child, h } from "../ui/h.js";
 import { onlyForOperators } from "../ui/hidden-note.js";
@@ -75,7 +76,10 @@ function tabbedPanels(): HTMLElement {
 function unconfirmedNote({ value, errorText }: Loadable<UnconfirmedView>): HTMLElement | undefined {
   if (errorText()) return note("warning", `It is unknown whether all servers have the latest change: ${errorText()}`);
   const { nodes = [], gateways = [] } = value() ?? {};
-  const names = [...nodes.map((id) => `node ${id}`), ...gateways.map((address) => `the gateway at ${address}`)];
+  const names = [
+    ...nodes.map((id) => `node ${id}${onMachine(id)}`),
+    ...gateways.map((address) => `the gateway at ${address}`),
+  ];
   if (names.length === 0) return undefined;
   const consequence = "A server that is cut off from all others keeps the earlier rights.";
   return note("warning", `The latest change is not confirmed by ${names.join(", ")}. ${consequence}`);

@@ -12,6 +12,7 @@ import { formatBytes, formatCount, formatPercent, formatShort, formatTime, noVal
 import { type Child, h } from "../../ui/h.js";
 import { icon } from "../../ui/icons.js";
 import { loadable } from "../../ui/loadable.js";
+import { onMachine } from "../../ui/on-machine.js";
 import { panel } from "../../ui/panel.js";
 import { recounted } from "../../ui/recounted.js";
 import { displayName } from "../../ui/display-name.js";
@@ -152,6 +153,10 @@ function folderBars(
     ),
     !isComplete && h("li", { class: "muted small" }, `Only the first ${formatCount(files)} files were counted.`),
     unreachable !== undefined &&
-      h("li", { class: "muted small" }, `Files may be missing: no answer from DataNode ${unreachable.join(", ")}.`),
+      h(
+        "li",
+        { class: "muted small" },
+        `Files may be missing: no answer from DataNode ${unreachable.map((id) => `${id}${onMachine(id)}`).join(", ")}.`,
+      ),
   );
 }

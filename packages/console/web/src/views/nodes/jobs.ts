@@ -10,6 +10,7 @@ import { every } from "../../ui/every.js";
 import { errorNote } from "../../ui/failure.js";
 import { textField } from "../../ui/fields.js";
 import { formatBytes, formatClock, formatCount, formatDuration, formatList, noValue } from "../../ui/format.js";
+import { onMachine } from "../../ui/on-machine.js";
 import { h } from "../../ui/h.js";
 import { type Loadable, loadable } from "../../ui/loadable.js";
 import { itemList, listItem, panel } from "../../ui/panel.js";
@@ -56,7 +57,7 @@ function jobList(view: JobsView, only: readonly number[] | undefined): HTMLEleme
       ? view.jobs
       : nodes.flatMap(({ node, jobs: own }) => own.map((job) => ({ ...job, name: `${job.name} on DataNode ${node}` })));
   const items = jobs.filter(({ state, lastError }) => state !== "idle" || lastError).map(jobItem);
-  const silent = nodes.filter(({ state }) => state === "failed").map(({ node }) => node);
+  const silent = nodes.filter(({ state }) => state === "failed").map(({ node }) => `${node}${onMachine(node)}`);
   const title = h("strong", {}, `${silent.length === 1 ? "DataNode" : "DataNodes"} ${formatList(silent)}`);
   return itemList(silent.length === 0 ? items : [...items, listItem(title, "No answer.")], "All jobs are idle.");
 }
@@ -67,7 +68,8 @@ function jobItem(job: JobView): HTMLElement {
     `backlog ${amount(job.backlogItems, job.backlogBytes, "")}`,
     `rate ${amount(job.itemsPerSecond, job.bytesPerSecond, "/s")}`,
     remainingMs !== null && `${formatDuration(remainingMs)} left`,
-    lastError && `last error at ${formatClock(lastError.atMs)} on DataNode ${lastError.node}: ${lastError.message}`,
+    lastError &&
+      `last error at ${formatClock(lastError.atMs)} on DataNode ${lastError.node}${onMachine(lastError.node)}: ${lastError.message}`,
   ];
   const badge = stateBadge({ tone: tones[state], word: state });
   return listItem(h("strong", {}, name), facts.filter(Boolean).join(" · "), badge);
