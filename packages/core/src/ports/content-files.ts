@@ -38,6 +38,8 @@ export interface ContentLinks {
    * is gone, has too many, or has yet to be re-encrypted
    */
   create(name: string, head: { readonly place: string; readonly bytes: number }): ContentDraft;
+  /** How much more space the files will take after {@link separate}. Looks at every linked file. */
+  sharedBytes(): Promise<number>;
   /**
    * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
    * Nothing else may use the files meanwhile.

@@ -43,7 +43,10 @@ export const nodeFileSystem: FileSystem = {
   },
   rename: (path, newPath) => inPool((end) => rename(path, newPath, end)),
   link: (path, newPath) => inPool((end) => link(path, newPath, end)),
-  inode: async (path) => (await inPool<BigIntStats>((end) => stat(path, { bigint: true }, end))).ino,
+  async inode(path) {
+    const { ino, nlink } = await inPool<BigIntStats>((end) => stat(path, { bigint: true }, end));
+    return { number: ino, names: Number(nlink) };
+  },
   unlink: (path) => inPool((end) => unlink(path, end)),
   makeDirectory: (path) => inPool((end) => mkdir(path, end)),
   removeDirectory: (path) => inPool((end) => rmdir(path, end)),

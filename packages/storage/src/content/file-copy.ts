@@ -7,7 +7,7 @@ const pieceBytes = 256 * 1024;
 
 /** Copies a file into a new, durable one, and closes it. @returns the bytes copied */
 export async function copyToDraft(
-  source: OpenFile,
+  source: Pick<OpenFile, "read" | "close">,
   { fileSystem, trust, draft }: { readonly fileSystem: FileSystem; readonly trust: DiskTrust; readonly draft: string },
 ): Promise<number> {
   try {

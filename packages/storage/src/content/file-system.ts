@@ -13,8 +13,8 @@ export interface FileSystem {
   rename(path: string, newPath: string): Promise<void>;
   /** Makes a hard link. Fails if `newPath` exists. */
   link(path: string, newPath: string): Promise<void>;
-  /** Is the same for all hard links of a file. */
-  inode(path: string): Promise<bigint>;
+  /** The number is the same for all hard links of a file, and `names` counts them. */
+  inode(path: string): Promise<{ readonly number: bigint; readonly names: number }>;
   unlink(path: string): Promise<void>;
   makeDirectory(path: string): Promise<void>;
   /** Fails unless the directory is empty. */

@@ -13,7 +13,7 @@ import { Buffer } from "node:buffer";
 import { noop, QuorumError } from "@quorumfs/core";
 import { ignoreMissing } from "@quorumfs/platform";
 import type { FileSystem, OpenFile, ReadOptions } from "./file-system.js";
-import { isMissing } from "./system-error.js";
+import { isMissing, isUnusable } from "./system-error.js";
 
 const partPattern = /\.(link|tail)$/;
 const headerBytes = 8;
@@ -140,10 +140,18 @@ async function readTail(inner: FileSystem, path: string): Promise<Tail> {
   return { headBytes: stored.readUInt32LE(0), bytes: Buffer.from(stored.subarray(headerBytes, length)) };
 }
 
+/** A file with a missing or damaged part, as a crash can leave it, is still listed. So it has a size too: 0. */
 async function sizeOfLinked(inner: FileSystem, path: string): Promise<number> {
-  const { headBytes, bytes } = await readTail(inner, path);
-  const linkedBytes = await inner.size(linkOf(path));
-  return linkedBytes < headBytes ? linkedBytes : headBytes + bytes.length;
+  try {
+    const { headBytes, bytes } = await readTail(inner, path);
+    const linkedBytes = await inner.size(linkOf(path));
+    return linkedBytes < headBytes ? linkedBytes : headBytes + bytes.length;
+  } catch (error) {
+    if (!isUnusable(error)) throw error;
+    // This fails as missing only if both parts are.
+    await inner.inode(linkOf(path)).catch(ifMissing(() => inner.inode(tailOf(path))));
+    return 0;
+  }
 }
 
 async function openLinked(inner: FileSystem, path: string, options: ReadOptions | undefined): Promise<OpenFile> {

@@ -6,7 +6,7 @@ import type { DiskTrust } from "./disk-trust.js";
 import { copyToDraft, syncEntries } from "./file-copy.js";
 import type { FileSystem } from "./file-system.js";
 import { fileOfEntry, linkedFileSystem, linkOf, tailOf } from "./linked-file-system.js";
-import { exhaustionOf, isMissing, isUnreadable } from "./system-error.js";
+import { exhaustionOf, isUnusable, systemCodeOf } from "./system-error.js";
 
 /** An empty directory, which is durable before the first link. */
 export const linksMarker = "has-links";
@@ -37,11 +37,39 @@ export class Links implements ContentLinks {
   }
 
   async allow(): Promise<void> {
-    const { fileSystem, directory } = this.#options;
+    const { fileSystem, trust, directory } = this.#options;
     if (this.#exist) return;
-    await fileSystem.makeDirectory(`${directory}/${linksMarker}`);
-    await syncEntries(directory, this.#options);
+    try {
+      await fileSystem.makeDirectory(`${directory}/${linksMarker}`).catch((error: unknown) => {
+        if (systemCodeOf(error) !== "EEXIST") throw error;
+      });
+      await syncEntries(directory, this.#options);
+    } catch (error) {
+      throw trust.refusalOf(error);
+    }
     this.#exist = true;
+  }
+
+  async sharedBytes(): Promise<number> {
+    const { fileSystem, directories } = this.#options;
+    const copiesByInode = new Map<bigint, number>();
+    let bytes = 0;
+    for (const shelf of await directories()) {
+      for (const entry of await fileSystem.list(shelf)) {
+        if (entry !== linkOf(fileOfEntry(entry))) continue;
+        try {
+          const { number, names } = await fileSystem.inode(`${shelf}/${entry}`);
+          const copies = (copiesByInode.get(number) ?? 0) + 1;
+          // The last name frees as much as its copy takes. So a moved file needs no room.
+          if (copies >= names) continue;
+          copiesByInode.set(number, copies);
+          bytes += await fileSystem.size(`${shelf}/${entry}`);
+        } catch (error) {
+          if (!isUnusable(error)) throw error;
+        }
+      }
+    }
+    return bytes;
   }
 
   async *separate(): AsyncGenerator<{ readonly bytes: number; readonly isDamaged: boolean }, void, undefined> {
@@ -63,14 +91,22 @@ export class Links implements ContentLinks {
     // Damaged blocks are copied as they are. Their checksums show the damage later, as they do for any file.
     const open = "openUnchecked" in fileSystem ? fileSystem.openUnchecked.bind(fileSystem) : undefined;
     const whole = linkedFileSystem(open ? { ...fileSystem, open } : fileSystem);
+    // Only a failed read says that the file is damaged. A failed write must stop the separation.
+    let isDamaged = false;
+    const onReadError = (error: unknown): never => {
+      isDamaged = isUnusable(error);
+      throw error;
+    };
     let bytes: number;
     try {
-      bytes = await copyToDraft(await whole.open(path), this.#options);
+      const file = await whole.open(path).catch(onReadError);
+      const read = (target: Uint8Array, position: number) => file.read(target, position).catch(onReadError);
+      bytes = await copyToDraft({ read, close: () => file.close() }, this.#options);
       await fileSystem.rename(draft, path);
     } catch (error) {
       await fileSystem.unlink(draft).catch(noop);
       this.#options.trust.check();
-      if (!isUnusable(error)) throw exhaustionOf(error) ?? QuorumError.from(error);
+      if (!isDamaged) throw exhaustionOf(error) ?? QuorumError.from(error);
       // Its parts stay for `quorumfs salvage`. A release without links sees a missing file, and repairs it.
       return { bytes: 0, isDamaged: true };
     }
@@ -78,8 +114,4 @@ export class Links implements ContentLinks {
     for (const part of [linkOf, tailOf]) await fileSystem.unlink(part(path)).catch(ignoreMissing);
     return { bytes, isDamaged: false };
   }
-}
-
-function isUnusable(error: unknown): boolean {
-  return isMissing(error) || isUnreadable(error) || (error instanceof QuorumError && error.code === "corrupt");
 }

@@ -119,7 +119,7 @@ export class Rewriter implements Rewritable {
     try {
       await this.#replace(path, async () => {
         if (!(await fileSystem.isOutdated(path))) return false;
-        inode = await fileSystem.inode(path);
+        inode = (await fileSystem.inode(path)).number;
         bytes = await copyToDraft(await fileSystem.openUnchecked(path), this.#options);
         return true;
       });
@@ -141,7 +141,8 @@ export class Rewriter implements Rewritable {
     for (const path of sharers.flatMap((sharer) => [sharer, linkOf(sharer)])) {
       await this.#replace(path, async () => {
         // An inode's number is reused once its last name is gone, but not by a file with an old key.
-        if ((await fileSystem.inode(path)) !== rewritten.inode || !(await fileSystem.isOutdated(path))) return false;
+        const { number } = await fileSystem.inode(path);
+        if (number !== rewritten.inode || !(await fileSystem.isOutdated(path))) return false;
         await fileSystem.link(rewritten.path, draft);
         return true;
       }).catch(noop);

@@ -30,6 +30,11 @@ export function isUnreadable(error: unknown): boolean {
   return systemCodeOf(error) === "EIO" || errno === -badMessageErrno || errno === -uncleanErrno;
 }
 
+/** Whether a read has failed because its file is missing, unreadable or damaged. */
+export function isUnusable(error: unknown): boolean {
+  return isMissing(error) || isUnreadable(error) || (error instanceof QuorumError && error.code === "corrupt");
+}
+
 // EBADMSG and EUCLEAN on Linux, for which Node.js has no names.
 const badMessageErrno = 74;
 const uncleanErrno = 117;

@@ -75,7 +75,7 @@ export class FaultyFileSystem implements FileSystem {
     return this.#step("link", newPath, () => this.#inner.link(path, newPath));
   }
 
-  inode(path: string): Promise<bigint> {
+  inode(path: string) {
     return this.#inner.inode(path);
   }
 

@@ -92,7 +92,10 @@ describe.each([
     const states = await killedDuring(fileSystem, async () => files.remove([await link(files, "0b", source)]));
     for (const name of states) {
       const restarted = open(name, { keys });
-      await restarted.remove((await placesOf(restarted)).filter((place) => place !== source));
+      const places = await placesOf(restarted);
+      // A DataNode's start asks this of every file that it has set aside.
+      for (const place of places) expect(await restarted.size(place)).toBeDefined();
+      await restarted.remove(places.filter((place) => place !== source));
       expect(readdirSync(join(root, name, "000000"))).toEqual(["0a"]);
     }
   });
@@ -151,4 +154,36 @@ test("a damaged tail makes its file corrupt, and stops no separation", async () 
   truncateSync(join(root, "live", `${place}.tail`), 5);
   await expect(contentOf(files, place)).rejects.toMatchObject({ code: "corrupt" });
   expect(await Array.fromAsync(files.links.separate())).toEqual([{ bytes: 0, isDamaged: true }]);
+});
+
+test.each([
+  ["a damaged tail", (path: string) => truncateSync(`${path}.tail`, 5)],
+  ["no tail", (path: string) => rmSync(`${path}.tail`)],
+  ["no link", (path: string) => rmSync(`${path}.link`)],
+])("a file with %s goes into the quarantine, and does not block it after a restart", async (_what, damage) => {
+  const { files, source } = await withSource();
+  const place = await link(files, "0b", source);
+  damage(join(root, "live", place));
+  await files.quarantine(place);
+  expect(await placesOf(files)).toEqual([source]);
+  await files.close();
+  const restarted = open("live");
+  await restarted.quarantine(source);
+  expect(await placesOf(restarted)).toEqual([]);
+});
+
+test("a full disk refuses the first link, and does not count as a failed one", async () => {
+  const { files, fileSystem, source } = await withSource();
+  fileSystem.failWhen(({ operation }) => (operation === "makeDirectory" ? "ENOSPC" : undefined));
+  await expect(link(files, "0b", source)).rejects.toMatchObject({ code: "resource_exhausted" });
+  fileSystem.failWhen(() => undefined);
+  expect(await contentOf(files, await link(files, "0b", source))).toEqual(whole);
+});
+
+test("a separation that cannot write stops, and does not take the file for damaged", async () => {
+  const { files, fileSystem, source } = await withSource();
+  await link(files, "0b", source);
+  fileSystem.failWhen(({ operation }) => (operation === "write" ? "EIO" : undefined));
+  await expect(Array.fromAsync(files.links.separate())).rejects.toMatchObject({ code: "internal" });
+  expect(files.links.exist).toBe(true);
 });

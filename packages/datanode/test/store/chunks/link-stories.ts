@@ -195,6 +195,20 @@ export const stories = {
     assert(await bed.link(copy));
   }),
 
+  "a separation that has too little room takes none, and a moved file needs none": story(async (bed) => {
+    const separate = (freeBytes: number) => {
+      const files = { links: bed.files.links, space: () => ({ freeBytes, totalBytes: 1e9 }) };
+      return separateCopies({ files, fullBelow: 0, clock: bed.clock, log: { info: () => undefined } });
+    };
+    await bed.link(copy);
+    await bed.link(third);
+    await assert.rejects(separate(1.5 * bytes.length), /has no room .*it lacks 488 KiB/);
+    assert.equal(bed.contentFiles.length, 1, "the disk was filled in vain");
+    await bed.drop(source);
+    await separate(1.5 * bytes.length);
+    await bed.assertWhole(copy, third);
+  }),
+
   "a store has the later format only while it may have links": story(
     async (bed) => {
       assert.equal(bed.format, 5);
