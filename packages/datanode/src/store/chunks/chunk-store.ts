@@ -164,7 +164,7 @@ export class ChunkStore {
       onFailure: (error) => this.#fail(error),
     });
     const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));
-    const shared = (this.#shared = new SharedChunks(index, clock));
+    const shared = (this.#shared = new SharedChunks(index, clock, (): boolean => !this.quarantine.isEmpty));
     const damage = new ChunkDamage(index, shared, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
     const cache = new CachePolicy(clock);

@@ -339,7 +339,7 @@ export class ChunkWriter {
   }
 
   async #adoptFile(chunk: IncomingChunk, place: string): Promise<boolean> {
-    const { index, files, quarantine, damage, leases, onDiskError } = this.#options;
+    const { index, files, quarantine, damage, leases, shared, onDiskError } = this.#options;
     const { keyBytes, content } = chunk;
     // Its writer may have been killed just before the fsync.
     await files.sync?.(place).catch((error: unknown) => {
@@ -356,6 +356,8 @@ export class ChunkWriter {
       if (row) change.moveChunk(keyBytes, row, newRow);
       else change.addChunk(keyBytes, newRow);
       leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
+      // The store may have forgotten the file's family too.
+      if (files.links?.exist) shared.add(change, [{ key: keyBytes, place }]);
       return { previousRow: row };
     });
     if (!adoption) return false;
@@ -386,8 +388,9 @@ export class ChunkWriter {
   }
 
   async #onReplaced({ key, keyBytes }: IncomingChunk, previousRow: ChunkRow | "damaged"): Promise<void> {
-    const { files, reader, damage, log } = this.#options;
+    const { files, reader, damage, shared, log } = this.#options;
     damage.forget(keyBytes);
+    shared.onReplaced();
     log.info("chunk.replaced", { ...logFieldsOf(key) });
     // The file of a damaged row is unknown; the inventory of the next start finds it.
     if (previousRow === "damaged") return;

@@ -43,19 +43,27 @@ export class SharedChunks {
   retiredBytes = 0;
   readonly #index: ChunkIndex;
   readonly #clock: Clock;
+  readonly #expectsAdoptions: () => boolean;
   #surveying: Promise<void> | undefined;
   /** The state of the index when the last survey began. */
   #surveyedState = "";
   #restsUntilMs = -Infinity;
   #isClosed = false;
 
-  constructor(index: ChunkIndex, clock: Clock) {
+  /** @param expectsAdoptions whether chunks may still come back from the quarantine, and join one that is alone */
+  constructor(index: ChunkIndex, clock: Clock, expectsAdoptions: () => boolean) {
+    this.#expectsAdoptions = expectsAdoptions;
     this.#index = index;
     this.#clock = clock;
   }
 
   add(change: IndexChange, members: readonly { readonly key: Buffer; readonly place: string }[]): void {
     for (const { key, place } of members) change.setLinkRow(entryOf(place), key);
+  }
+
+  /** A chunk has got another file. That changes no total of the index, but the chunk may have left its family. */
+  onReplaced(): void {
+    this.#surveyedState = "";
   }
 
   /** The other chunks that have the same bytes on the disk as the file at this place. */
@@ -103,7 +111,7 @@ export class SharedChunks {
     let retiredBytes = 0;
     const untidyFamilies: Buffer[] = [];
     for await (const { family, entries, members } of this.#families()) {
-      if (members.length < 2 || members.length < entries) untidyFamilies.push(family);
+      if (this.#isDissolved(members.length) || members.length < entries) untidyFamilies.push(family);
       if (untidyFamilies.length === entriesPerStep) await this.#tidy(untidyFamilies.splice(0));
       // The oldest chunk that is still needed accounts for the bytes. The others have only their tails.
       for (const { key, row } of members.sort(byClaim).slice(1)) {
@@ -141,9 +149,14 @@ export class SharedChunks {
       for (const family of families) {
         const entries = change.rows(this.#index.tables.links, prefixRange(family), Infinity);
         const valid = new Set(entries.filter((entry) => this.#memberOf(entry, change)));
-        for (const entry of entries) if (valid.size < 2 || !valid.has(entry)) change.setLinkRow(entry.key, undefined);
+        const isDissolved = this.#isDissolved(valid.size);
+        for (const entry of entries) if (isDissolved || !valid.has(entry)) change.setLinkRow(entry.key, undefined);
       }
     });
+  }
+
+  #isDissolved(members: number): boolean {
+    return members < 2 && !this.#expectsAdoptions();
   }
 
   #memberOf({ key: entry, value: key }: RowEntry, rows: Pick<IndexChange, "chunk"> = this.#index): Member | undefined {

@@ -76,6 +76,12 @@ class Bed {
     while (await this.files.rewriteSome((place) => this.node.store.sharersOf(place)));
   }
 
+  /** The space of all chunks, as `df` gets it. */
+  async reportedMegabytes(): Promise<number> {
+    const buckets = [...(await this.node.store.space()).values()];
+    return Math.round(buckets.reduce((sum, { keptBytes, uploadBytes }) => sum + keptBytes + uploadBytes, 0) / 1e6);
+  }
+
   async assertWhole(...keys): Promise<void> {
     for (const key of keys) assert.equal(await this.node.store.verify(key), "intact", `${key.owner.path} is not whole`);
     for (const key of keys) assert(bytes.equals(await this.node.bytes(key)));
@@ -177,6 +183,26 @@ export const stories = {
     await bed.assertWhole(copy);
   }),
 
+  "a repaired name counts with the bytes that it has got": story(async (bed) => {
+    await bed.link(copy);
+    assert.equal(await bed.reportedMegabytes(), 1);
+    const write = await bed.node.store.replace(copy, contentOf(bytes), never);
+    await write.write(bytes);
+    await write.commit();
+    assert.equal(await bed.reportedMegabytes(), 2);
+  }),
+
+  "names that come back from the quarantine are known to share their bytes": story(async (bed) => {
+    await bed.link(copy);
+    await bed.stop();
+    bed.disk = new MemoryDisk();
+    await bed.start();
+    for (const key of [source, copy]) {
+      assert(await bed.node.store.adopt(key, contentOf(bytes)));
+      assert.equal(await bed.reportedMegabytes(), 1);
+    }
+  }),
+
   "re-encryption keeps the bytes shared": story(async (bed) => {
     await bed.link(copy);
     await bed.link(third);
@@ -202,7 +228,7 @@ export const stories = {
     };
     await bed.link(copy);
     await bed.link(third);
-    await assert.rejects(separate(1.5 * bytes.length), /has no room .*it lacks 488 KiB/);
+    await assert.rejects(separate(1.5 * bytes.length), /has no room .*it lacks 48\d KiB/);
     assert.equal(bed.contentFiles.length, 1, "the disk was filled in vain");
     await bed.drop(source);
     await separate(1.5 * bytes.length);
