@@ -92,3 +92,11 @@ test("each shared file can be the first that is loaded, as when the image caches
     files.length`;
   expect(Number(execFileSync(process.execPath, ["-p", script], { cwd: scratch.path, env: {} }))).toBeGreaterThan(20);
 });
+
+test("a file of the bundle that an upgrade has removed is not taken for a missing file of the user", () => {
+  const script = `
+    const { requireCached } = require(${JSON.stringify(join(scratch.path, "packages/cli/dist/bundle/compile-cache.js"))});
+    try { requireCached("./chunk-REMOVED.js") } catch ({ code, message }) { console.log(JSON.stringify({ code, message })) }`;
+  const stdout = execFileSync(process.execPath, ["-e", script], { env: {}, encoding: "utf8" });
+  expect(JSON.parse(stdout)).toEqual({ message: expect.stringMatching(/was upgraded; run the command again$/) });
+});

@@ -51,7 +51,7 @@ export function requireCached(name: string): unknown {
 function compile(filename: string) {
   const { Script } = process.getBuiltinModule("node:vm");
   const v8 = process.getBuiltinModule("node:v8");
-  const bytes = fs.readFileSync(filename);
+  const bytes = readOwnFile(filename);
   const source = `(function (module, require, __filename) {${bytes.toString()}\n})`;
   // V8 itself compares only the length of the source.
   const digest = process.getBuiltinModule("node:crypto").hash("sha1", bytes);
@@ -81,5 +81,15 @@ function compile(filename: string) {
   } catch {
     // Without the cache, the command only starts more slowly.
     return new Script(source, { filename });
+  }
+}
+
+function readOwnFile(path: string): Buffer {
+  try {
+    return fs.readFileSync(path);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
+    // Files load on use, and their users would take this code to mean that a file of theirs is missing.
+    throw new Error(`${path} is gone, probably because QuorumFS was upgraded; run the command again`, { cause });
   }
 }
