@@ -1,7 +1,7 @@
 import { connect, type Login, type QuorumFs, type RenewedLogin } from "@quorumfs/client";
 import { type Clock, exitCodeOf, QuorumError, silentLog } from "@quorumfs/core";
 import { LocalDigests } from "./adapters/local-digests.js";
-import { connectAsBefore, localServerLogin } from "./adapters/local-server.js";
+import { connectAsBefore, connectWithServerKey } from "./adapters/local-server.js";
 import { clusterCacheOptions, followSuperNodes, loginInUse, openLoginFile } from "./adapters/logins.js";
 import { type CommandLine, parseCommandLine } from "./adapters/parse-command-line.js";
 import { beforeDoubleDash } from "./command.js";
@@ -131,9 +131,9 @@ async function withCluster(
       return await connectTo({ endpoints, timeoutMs, log, ...cache, ...(login && { login }), ...extraOptions });
     } catch (thrown) {
       const isRefused = QuorumError.from(thrown).code === "permission_denied";
-      const ofServer = isRefused && (await localServerLogin(address, environment));
-      if (!ofServer) throw thrown;
-      return connectWith(ofServer);
+      const client = isRefused && (await connectWithServerKey(address, environment, connectWith));
+      if (!client) throw thrown;
+      return client;
     }
   };
   let cluster: Promise<QuorumFs> | undefined;

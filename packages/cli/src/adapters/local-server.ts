@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { type GatewayInfo, logIn, type Login } from "@quorumfs/client";
+import { type GatewayInfo, logIn, type Login, type QuorumFs } from "@quorumfs/client";
 import { addressOf, isLoopback, type KeyPair, QuorumError } from "@quorumfs/core";
 import { DiskKey, outerAddress } from "@quorumfs/platform";
 import { ClusterSecret } from "@quorumfs/security";
@@ -59,36 +59,54 @@ function endpointForServerKey(address: ClusterAddress, environment: Environment)
   return loginFileInUse(address, environment) === undefined ? address.endpoints.find(isOnThisMachine) : undefined;
 }
 
+type ConnectWith = (login: Login) => Promise<QuorumFs>;
+
 /**
- * Connects with the login that {@link localServerLogin} has made for an earlier command.
+ * Connects with the login that {@link connectWithServerKey} has made for an earlier command.
  *
  * @returns undefined if there is none, or if it fails, as after the cluster or the key has been replaced
  */
-export async function connectAsBefore<Connection>(
+export async function connectAsBefore(
   address: ClusterAddress,
   environment: Environment,
-  connectWith: (login: Login) => Promise<Connection>,
-): Promise<Connection | undefined> {
+  connectWith: ConnectWith,
+): Promise<QuorumFs | undefined> {
   const endpoint = endpointForServerKey(address, environment);
   if (endpoint === undefined) return undefined;
   const proven = new ProvenAuthority(endpoint, environment);
   const login = await proven.recall(async () => (await serverKeyIn(environment)) ?? imageKeyIn(environment));
-  return login && connectWith(login).catch(() => void proven.forget());
+  if (!login) return undefined;
+  const client = await connectWith(login).catch(() => undefined);
+  if (!client || client.buckets.areEncrypted("some")) proven.forget();
+  return client;
 }
 
 /**
- * Logs in with the key in the server's variables, and does not store that key.
+ * Connects with the key in the server's variables, and does not store that key.
  *
  * @returns undefined if there is no such key, the cluster is on another machine, or the user has a login of their own
  */
-export async function localServerLogin(address: ClusterAddress, environment: Environment): Promise<Login | undefined> {
+export async function connectWithServerKey(
+  address: ClusterAddress,
+  environment: Environment,
+  connectWith: ConnectWith,
+): Promise<QuorumFs | undefined> {
   const endpoint = endpointForServerKey(address, environment);
   if (endpoint === undefined) return undefined;
-  const logInWith = async (key: KeyPair): Promise<Login> => {
-    const login = await logIn(endpoint, key);
-    await new ProvenAuthority(endpoint, environment).remember(login, key);
-    return login;
-  };
+  const login = await serverLogin(endpoint, environment);
+  if (!login) return undefined;
+  const client = await connectWith(login);
+  const proven = new ProvenAuthority(endpoint, environment);
+  if (client.buckets.areEncrypted("some")) proven.forget();
+  else await proven.remember(login, login.key);
+  return client;
+}
+
+async function serverLogin(
+  endpoint: string,
+  environment: Environment,
+): Promise<(Login & { readonly key: KeyPair }) | undefined> {
+  const logInWith = async (key: KeyPair) => ({ ...(await logIn(endpoint, key)), key });
   try {
     const key = await serverKeyIn(environment);
     if (key) return await logInWith(key);

@@ -2,7 +2,8 @@
  * Remembers the authority that the server on this machine has proven with a key. The proof takes two TLS connections,
  * which a script would otherwise pay for each command.
  *
- * The file has no secret. It is signed with the key, so it counts only for a command that has the same key.
+ * The file is signed with the key, so it counts only for a command that has the same key. Whoever reads the signature
+ * can test guesses of a password. So the file is private, and must not be kept where disks are encrypted against thieves.
  */
 import { createHmac } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
@@ -19,7 +20,7 @@ export class ProvenAuthority {
 
   constructor(endpoint: string, environment: Environment) {
     this.#endpoint = endpoint;
-    // On the stolen disk of a server that encrypts, the signature would let the thief test guesses of the password.
+    // A new cluster says that it encrypts only once a DataNode has joined.
     const directory = environment["QUORUMFS_ENCRYPT_WITH"] ? undefined : cacheDirectory(environment);
     this.#path = directory && join(directory, `authority-${encodeURIComponent(endpoint)}`);
   }

@@ -1,6 +1,16 @@
 /** What the disks of a machine with `--encrypt-with` give away. The tests follow one machine, which begins plain. */
 import { createHash, randomBytes } from "node:crypto";
-import { cpSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { temporaryDirectory, type TemporaryDirectory } from "@quorumfs/local-cluster";
@@ -61,6 +71,14 @@ async function note(): Promise<string> {
   return Buffer.from((await client.get("files/note")).content).toString();
 }
 
+/** Runs a command with a key in place of a login. @returns the signed notes in its cache */
+async function notesAfterCommand(): Promise<string[]> {
+  const variables = { MINIO_ROOT_USER: app.accessKey, MINIO_ROOT_PASSWORD: app.secretKey };
+  const args = ["cat", "files/note", `--endpoint=127.0.0.1:${port}`];
+  expect(await runAsUser(at("shell"), args, variables)).toMatchObject({ code: 0 });
+  return globSync("quorumfs/authority-*", { cwd: at("shell") });
+}
+
 test("a plain machine that gets a key keeps its files and keys, and no secret stays readable", async () => {
   await launch().said(/^ready /m);
   secret = readFileSync(at("machine/data/secret"), "utf8");
@@ -68,6 +86,7 @@ test("a plain machine that gets a key keeps its files and keys, and no secret st
   secrets = { secret: secret.trim(), admin: key.secretKey, app: app.secretKey, "a private key": "PRIVATE KEY" };
   await using client = await connectAs(`127.0.0.1:${port}`, key);
   await client.put("files/note", Buffer.from("Bring milk."));
+  expect(await notesAfterCommand()).toHaveLength(1);
   await server?.stop();
 
   // Without room for one disk's records, no role begins. A sparse tail makes them look as large as the free space.
@@ -93,6 +112,10 @@ test("a plain machine that gets a key keeps its files and keys, and no secret st
   await launch(`--encrypt-with=${at("first")}`).said(/^ready /m);
   expect(await note()).toBe("Bring milk.");
   expect(leaks()).toEqual([]);
+});
+
+test("a command removes the note with which a thief could guess its password, and writes no new one", async () => {
+  expect([await notesAfterCommand(), await notesAfterCommand()]).toEqual([[], []]);
 });
 
 test("the printed command logs in, and so does the server's variable, which also encrypts the stored login", async () => {
