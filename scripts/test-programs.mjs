@@ -26,6 +26,7 @@ const debian = {
   mergerfs: "mergerfs",
   "mkfs.btrfs": "btrfs-progs",
   "mkfs.exfat": "exfatprogs",
+  "mkfs.ext4": "e2fsprogs",
   "mount.exfat-fuse": "exfat-fuse",
   nft: "nftables",
   nginx: "nginx-light",
