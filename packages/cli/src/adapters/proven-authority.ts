@@ -2,24 +2,27 @@
  * Remembers the authority that the server on this machine has proven with a key. The proof takes two TLS connections,
  * which a script would otherwise pay for each command.
  *
- * The file is signed with the key, so it counts only for a command that has the same key. Whoever reads the signature
- * can test guesses of a password. So the file is private, and must not be kept where disks are encrypted against thieves.
+ * The file is signed with the key, so it counts only for a command that has the same key. The signature also covers the
+ * random id of this boot, or a copy of the file in a backup or a CI cache could be used to test guesses of the password.
+ * A thief would find that id in the system's log, so the file must not be kept where disks are encrypted.
  */
 import { createHmac } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Login } from "@quorumfs/client";
-import { type KeyPair, noop } from "@quorumfs/core";
+import type { KeyPair } from "@quorumfs/core";
 import { privateFile } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
 import { cacheDirectory } from "./context-file.js";
 
 export class ProvenAuthority {
   readonly #endpoint: string;
+  readonly #bootIdFile: string;
   readonly #path: string | undefined;
 
-  constructor(endpoint: string, environment: Environment) {
+  constructor(endpoint: string, environment: Environment, bootIdFile = "/proc/sys/kernel/random/boot_id") {
     this.#endpoint = endpoint;
+    this.#bootIdFile = bootIdFile;
     // A new cluster says that it encrypts only once a DataNode has joined.
     const directory = environment["QUORUMFS_ENCRYPT_WITH"] ? undefined : cacheDirectory(environment);
     this.#path = directory && join(directory, `authority-${encodeURIComponent(endpoint)}`);
@@ -41,10 +44,14 @@ export class ProvenAuthority {
     }
   }
 
-  /** Does nothing if the file cannot be written. */
+  /** Does nothing if the file cannot be written, or the system has no id of its boot. */
   async remember(login: Login, key: KeyPair): Promise<void> {
-    const text = `${this.#sign(login, key)}\n${login.clusterId}\n${login.authority}`;
-    if (this.#path !== undefined) await privateFile(this.#path).write(text).catch(noop);
+    try {
+      const text = `${this.#sign(login, key)}\n${login.clusterId}\n${login.authority}`;
+      if (this.#path !== undefined) await privateFile(this.#path).write(text);
+    } catch {
+      // The next command proves the authority again.
+    }
   }
 
   forget(): void {
@@ -56,7 +63,8 @@ export class ProvenAuthority {
   }
 
   #sign({ clusterId, authority }: Login, { accessKey, secretKey }: KeyPair): string {
-    const signed = ["quorumfs-proven-authority-1", this.#endpoint, accessKey, clusterId, authority];
+    const bootId = readFileSync(this.#bootIdFile, "utf8");
+    const signed = ["quorumfs-proven-authority-1", bootId, this.#endpoint, accessKey, clusterId, authority];
     return createHmac("sha256", secretKey).update(JSON.stringify(signed)).digest("hex");
   }
 }

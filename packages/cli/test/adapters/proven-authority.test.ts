@@ -22,6 +22,18 @@ test("an authority that was changed in the file is not trusted", async () => {
   expect(await proven.recall(async () => key)).toBeUndefined();
 });
 
+test("the password alone does not fit the file, and without an id of the boot nothing is stored", async () => {
+  const bootIdFile = join(home.path, "boot_id");
+  const proven = new ProvenAuthority(endpoint, { XDG_CACHE_HOME: home.path }, bootIdFile);
+  await proven.remember(login, key);
+  expect(existsSync(join(home.path, "quorumfs"))).toBe(false);
+  writeFileSync(bootIdFile, "one boot");
+  await proven.remember(login, key);
+  expect(await proven.recall(async () => key)).toEqual(login);
+  writeFileSync(bootIdFile, "another boot");
+  expect(await proven.recall(async () => key)).toBeUndefined();
+});
+
 test("beside a server that encrypts, nothing is stored", async () => {
   const environment = { XDG_CACHE_HOME: home.path, QUORUMFS_ENCRYPT_WITH: "key-file" };
   await new ProvenAuthority(endpoint, environment).remember(login, key);
