@@ -13,7 +13,7 @@ import type { ScraperCheck } from "@quorumfs/service/http";
 import { Cluster } from "./cluster/cluster.js";
 import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
-import { linkPermit } from "./cluster/store-migrations.js";
+import { linkPermit, restoreLinksMark } from "./cluster/store-migrations.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import { createContent } from "./content/content.js";
@@ -117,6 +117,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
 
   const { links } = options.content;
   const { fullBelow, linksCopies } = config;
+  await restoreLinksMark(disk, links);
   if (!linksCopies) await separateCopies({ files: options.content, fullBelow, signal: options.signal, ...ports });
   const commitsAtStart = disk.commits;
   await noteLostJournal(disk);

@@ -55,6 +55,11 @@ export function linkPermit(disk: Disk, links: ContentLinks): () => Promise<void>
     }));
 }
 
+/** The files' own mark is an empty directory, which some tools leave out of a copy. */
+export async function restoreLinksMark(disk: Disk, links: ContentLinks | undefined): Promise<void> {
+  if (holdingsOn(disk).get(formatKey)?.[0] === linkedFormat) await links?.allow();
+}
+
 export function isFormatKey(key: Uint8Array): boolean {
   return formatKey.equals(key);
 }

@@ -70,7 +70,7 @@ describe.each([
   test("reads like a whole one at every offset, also past the page cache", async () => {
     const files = open("live", { keys });
     const place = await link(files, "0b", await publish(files, "0a", head, randomBytes(500)));
-    expect(await contentOf(files, place)).toEqual(whole);
+    expect(whole.equals(await contentOf(files, place))).toBe(true);
     for (const offset of [0, 4096, 196_608, head.length - 1, head.length, head.length + 3, whole.length]) {
       for (const bypassCache of [false, true]) {
         const target = files.allocate(8192);
@@ -105,12 +105,12 @@ describe.each([
     const place = await link(files, "0b", source);
     for (const name of await killedDuring(fileSystem, () => Array.fromAsync(files.links.separate()))) {
       const restarted = open(name, { keys });
-      expect(await contentOf(restarted, place)).toEqual(whole);
+      expect(whole.equals(await contentOf(restarted, place))).toBe(true);
       await Array.fromAsync(restarted.links.separate());
       expect(restarted.links.exist).toBe(false);
       expect(readdirSync(join(root, name, "000000"))).toEqual(["0a", "0b"]);
       await restarted.close();
-      expect(await contentOf(open(name, { keys }), place)).toEqual(whole);
+      expect(whole.equals(await contentOf(open(name, { keys }), place))).toBe(true);
     }
   });
 
@@ -118,7 +118,7 @@ describe.each([
     const { files, source } = await withSource({ keys });
     await files.quarantine(await link(files, "0b", source));
     const path = join(root, "live/quarantine/000000000001-000000-0b");
-    expect(await readContentFile(path, { keys })).toEqual(whole);
+    expect(whole.equals(await readContentFile(path, { keys }))).toBe(true);
     truncateSync(`${path}.tail`, 3);
     expect((await readContentFile(path, { keys })).subarray(0, head.length)).toEqual(head);
     // The source's end would name another owner.
@@ -145,7 +145,7 @@ test("a full disk refuses a link and a separation, and loses nothing", async () 
   await expect(Array.fromAsync(files.links.separate())).rejects.toMatchObject({ code: "resource_exhausted" });
   expect(files.links.exist).toBe(true);
   expect(await placesOf(files)).toEqual([source, place]);
-  expect(await contentOf(files, place)).toEqual(whole);
+  expect(whole.equals(await contentOf(files, place))).toBe(true);
 });
 
 test("a damaged tail makes its file corrupt, and stops no separation", async () => {
@@ -177,7 +177,7 @@ test("a full disk refuses the first link, and does not count as a failed one", a
   fileSystem.failWhen(({ operation }) => (operation === "makeDirectory" ? "ENOSPC" : undefined));
   await expect(link(files, "0b", source)).rejects.toMatchObject({ code: "resource_exhausted" });
   fileSystem.failWhen(() => undefined);
-  expect(await contentOf(files, await link(files, "0b", source))).toEqual(whole);
+  expect(whole.equals(await contentOf(files, await link(files, "0b", source)))).toBe(true);
 });
 
 test("a separation that cannot write stops, and does not take the file for damaged", async () => {

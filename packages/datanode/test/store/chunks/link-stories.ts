@@ -8,7 +8,7 @@ import { bucketId, type ContentFiles } from "@quorumfs/core";
 import { openContentFiles } from "@quorumfs/storage";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
-import { linkPermit, migrateStore } from "../../../src/cluster/store-migrations.js";
+import { linkPermit, migrateStore, restoreLinksMark } from "../../../src/cluster/store-migrations.js";
 import { separateCopies } from "../../../src/store/chunks/separate-copies.js";
 import { bytesOf, contentOf, keyOf, never, range, TestStore } from "./fixture.js";
 
@@ -31,6 +31,7 @@ class Bed {
     const { disk, clock } = this;
     const files = (this.files = openContentFiles({ directory: this.directory, keys, shelfFilesMax: 2 }));
     const log = { info: () => undefined };
+    await restoreLinksMark(disk, files.links);
     if (!linksCopies) await separateCopies({ files, fullBelow: 0, clock, log });
     await migrateStore(disk, { hasLinks: files.links.exist });
     const allowLinks = linksCopies ? linkPermit(disk, files.links) : undefined;
@@ -240,6 +241,8 @@ export const stories = {
       assert.equal(bed.format, 5);
       await bed.link(copy);
       assert.equal(bed.format, 6, "0.8.0 would open the store");
+      // As in a copy by a tool that leaves out empty directories.
+      rmSync(join(bed.directory, "has-links"), { recursive: true });
       await bed.start({ keys: testKeys(), linksCopies: false });
       assert.equal(bed.format, 5);
       assert.equal(bed.contentFiles.length, 2);
