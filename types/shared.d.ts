@@ -631,6 +631,8 @@ interface ContentLinks {
       readonly bytes: number;
     },
   ): ContentDraft;
+  /** How much more space the files will take after {@link separate}. Looks at every linked file. */
+  sharedBytes(): Promise<number>;
   /**
    * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
    * Nothing else may use the files meanwhile.
