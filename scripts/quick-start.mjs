@@ -114,7 +114,8 @@ async function commonJsOf({ path, text }, options) {
   const source = text.replaceAll(/import\s*"\.\/chunk-\w+\.js";/g, "");
   const banner = [
     '"use strict";',
-    source.includes("import.meta.url") && 'const importMetaUrl = require("node:url").pathToFileURL(__filename).href;',
+    // The bundler may break a line anywhere between these words.
+    /import\s*\.\s*meta/.test(source) && 'const importMetaUrl = require("node:url").pathToFileURL(__filename).href;',
     !isLoader && 'require = require("./load-on-use.js").loadingOnUse(require);',
   ];
   const { code } = await transform(source, {
