@@ -206,7 +206,7 @@ function planText(plan: RecoveryPlan, lostNames: string, codedBuckets: readonly 
   const { partitions, partitionsWithoutQuorum, partitionsWithoutSurvivor, replicas } = plan;
   const risks = sharesAtRisk(plan);
   return [
-    `Without ${lostNames}, ${partitionsWithoutQuorum} of ${partitions} partitions have no quorum.`,
+    `${partitionsWithoutQuorum} of ${partitions} partitions have no quorum without ${lostNames}.`,
     partitionsWithoutSurvivor === 0
       ? "Each of them has a surviving copy."
       : `${partitionsWithoutSurvivor} of them have no surviving copy, and start empty. Large files with a part in one of them are unreadable.`,

@@ -119,6 +119,7 @@ const oneMachine: Cases = {
   "retire-after": ["3m", () => expectSettings("datanode", { node: { retireAfterMs: 3 * minuteMs } })],
   "quarantine-period": ["2d", () => expectSettings("datanode", { node: { quarantineMs: 2 * dayMs } })],
   "full-below": ["1%", () => expectSettings("datanode", { node: { fullBelow: 0.01 } })],
+  "link-copies": ["false", () => expectSettings("datanode", { node: { linksCopies: false } })],
   "audit-keep": ["30d", () => expectSettings("datanode", { node: { auditKeepMs: 30 * dayMs } })],
   "audit-size": ["1GiB", () => expectSettings("datanode", { node: { auditBytesMax: 2 ** 30 } })],
   "dead-after": ["1h", () => expectSettings("supernode", { superNode: { deadAfterMs: hourMs } })],

@@ -24,7 +24,9 @@ export function recoverySteps({ host, step, superNodes, dataNodes }): void {
 
   step(page, "recover start", "start the recovery", async (block) => {
     const output = await host(11).converse(block.fill({ "1 2": lost.join(" ") }), [[/for ever\?/, "y"]]);
-    expect(output.replaceAll("\r", "")).toContain(block.output.replace("1, 2", lost.join(", ")));
+    // Either machine may have joined first.
+    const inOrder = output.replaceAll("\r", "").replace("10.0.0.12, 10.0.0.11", "10.0.0.11, 10.0.0.12");
+    expect(inOrder).toContain(block.output.replace("1, 2 on", `${lost.join(", ")} on`));
     expect(await admin("quorumfs cat files/a")).toBe("kept");
   });
 
