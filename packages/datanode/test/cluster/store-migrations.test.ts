@@ -59,7 +59,7 @@ test("a new store gets the format that 0.7.0 knows", async () => {
   expect(formatOf(disk)).toEqual([5]);
 });
 
-test.each([[[6]], [[255, 6]]])("a store of format %j is refused, and left unchanged", async (format) => {
+test.each([[[7]], [[255, 7]]])("a store of format %j is refused, and left unchanged", async (format) => {
   const disk = await oldStore(format);
   await expect(open(disk)).rejects.toThrow("start a newer release");
   expect(disk.commits).toBe(1);

@@ -116,7 +116,7 @@ function admits(principal, number: number | "copy", settings = {}) {
   const { routes } = chunkRoutes({
     context: { self: shard ? 4 : 1, bucket: () => ({ ...bucket, ...settings }), layout: () => view.layout },
     view: () => view,
-    chunks: { begin: async () => "held" },
+    chunks: { link: async () => false, begin: async () => "held" },
     assembler: {
       copy: (_source, { into }) => into({ size: mib, checksum: 7 }),
       findShards: async () => [{ size: mib, crc32c: 7, kept: false }],
