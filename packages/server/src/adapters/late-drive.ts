@@ -16,7 +16,9 @@ const pollMs = 1000;
 /** Never resolves. @throws QuorumError `unavailable` if such a drive comes before the SuperNode has joined */
 export async function watchLateDrives(config: ServerConfig, directory: DataDirectory): Promise<never> {
   const isOnDrive = config.disks.some((disk) => dataDirectoryOn(disk) === config.dataDirectory);
-  const late = isOnDrive ? config.disks.filter((disk) => systemFiles.lacksDrive(disk)) : [];
+  // A drive may have come since the data directory was chosen.
+  const isLate = (disk: string) => config.minio?.unmountedDrives.includes(disk) || systemFiles.lacksDrive(disk);
+  const late = isOnDrive ? config.disks.filter(isLate) : [];
   const lacksStore = () => config.isSuperNode && (!directory.hasSuperNodeStore || directory.isSuperNodeJoining);
   const hasStore = (disk: string) =>
     access(join(dataDirectoryOn(disk), "supernode", "control")).then(() => !systemFiles.lacksDrive(disk), noop);

@@ -31,6 +31,8 @@ export interface Drives {
   readonly dataDirectory: string;
   /** All of this machine, whether they are used or not. */
   readonly paths: readonly string[];
+  /** Those that were not mounted when the data directory was chosen. */
+  readonly unmounted: readonly string[];
   /** Empty if only one drive is used. */
   readonly disks: readonly string[];
   /** Empty for a single machine. */
@@ -116,6 +118,7 @@ export function drivesOf(patterns: readonly string[], files: LocalFiles, homeDir
   return {
     dataDirectory,
     paths,
+    unmounted: paths.filter((path) => !mounted.includes(path)),
     disks: single === undefined ? paths : [],
     peers,
     port: drives[0]?.port || undefined,

@@ -39,6 +39,8 @@ export interface MinioSettings {
   readonly keepsRoles: boolean;
   /** The paths of this machine's drives. */
   readonly drives: readonly string[];
+  /** Those that were not mounted when the data directory was chosen. */
+  readonly unmountedDrives: readonly string[];
   /** The n of `EC:n`. */
   readonly parity: number | undefined;
   readonly usesSeveralDrives: boolean;
@@ -172,6 +174,7 @@ export function translateMinio(
       roles,
       keepsRoles: hasPeers && !mentionsOpenId(variables),
       drives: drives.paths,
+      unmountedDrives: drives.unmounted,
       parity,
       usesSeveralDrives: drives.disks.length > 0,
       workingDirectory:
