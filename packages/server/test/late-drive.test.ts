@@ -6,7 +6,9 @@ import { watchLateDrives } from "../src/adapters/late-drive.js";
 import { dataDirectoryOn } from "../src/minio/drives.js";
 
 test("a drive that is mounted just after the data directory was chosen is noticed", async () => {
-  await using scratch = await temporaryDirectory("quorumfs-test-");
+  const scratch = await temporaryDirectory("quorumfs-test-");
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => scratch.remove());
   const [late, early] = ["disk1", "disk2"].map((name) => join(scratch.path, name));
   mkdirSync(join(dataDirectoryOn(late), "supernode/control"), { recursive: true });
   const minio = { unmountedDrives: [late] };
