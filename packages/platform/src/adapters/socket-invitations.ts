@@ -3,8 +3,8 @@
  *
  * Such a program knows neither the directory nor whether to trust it. So the DataNode names the directory over TLS, and
  * both ends derive two secrets from that connection's keys. On the socket, the caller sends the first, and the DataNode
- * answers with the second. Only then does the caller send anything else. Whoever else listens at that path cannot
- * answer, and cannot ask the DataNode either, unless it may enter the DataNode's directory.
+ * answers with the second. Only then does the caller send anything else. Another process that listens at that
+ * path cannot answer. It cannot ask the DataNode either, unless it may enter the DataNode's directory.
  *
  * The DataNode sees the caller of the TLS connection, with its address and certificate.
  */
