@@ -55,7 +55,7 @@ const peers = () => `localhost:${port},127.0.0.1:${peerPort()}`;
 
 const oneMachine: Cases = {
   host: ["localhost", () => expect(server.stdout).toContain(`ready localhost:${port}`)],
-  listen: ["0.0.0.0", () => expectStatus(200, { host: outerHost, port: port + 90, path: "/readyz" })],
+  listen: ["0.0.0.0", () => expectStatus(200, { host: outerHost, port: port + 90, path: "/healthz" })],
   port: [() => String(port), () => expectNodes({ address: `localhost:${port + 1}` })],
   "s3-port": [() => String(s3Port()), () => expectStatus(200, { path: "/minio/health/cluster" })],
   "s3-processes": [
