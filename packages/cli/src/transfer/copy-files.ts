@@ -56,6 +56,8 @@ export async function copyFiles(
   try {
     await forEachFile(context, copies, {
       bytesOf: (copy) => (copy instanceof QuorumError ? 0 : copy.size),
+      // No content passes through this process, so every copy counts as a small file.
+      sizeOf: () => 0,
       act: async (copy, meter) => {
         if (copy instanceof QuorumError) throw copy;
         const { from, to } = copy;

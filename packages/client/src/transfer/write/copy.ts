@@ -30,10 +30,10 @@ import { Upload, type WriteOptions } from "./upload.js";
 import { downloadChunk } from "./repair.js";
 
 /**
- * Concurrent chunk copies per client: enough to keep several disks busy, and few enough to leave DataNodes room for
+ * Concurrent chunk copies per client: enough for links to share their fsyncs, and few enough to leave DataNodes room for
  * uploads.
  */
-export const chunkCopiesMax = 6;
+export const chunkCopiesMax = 16;
 
 export async function copyFile(
   context: TransferContext,
@@ -76,7 +76,8 @@ export async function copyFile(
     }
   };
   try {
-    await Promise.all(Array.from({ length: chunkCopiesMax }, copyRemaining));
+    const chunkCount = source.extents.reduce((sum, { checksums }) => sum + checksums.length, 0);
+    await Promise.all(Array.from({ length: Math.min(chunkCount, chunkCopiesMax) }, copyRemaining));
     // Waits until every chunk is durable on a quorum. The vote follows in `commit`.
     await upload.settle();
     tracer?.recordTransfer(sinceMs, `${size} bytes were copied from ${from}`);
