@@ -19,6 +19,7 @@ import { markReturned } from "./returned-bytes.js";
 /** The flags that V8 still reads after its start. */
 type V8Flag =
   | `--heap-growing-percent=${number}`
+  | `--retain-maps-for-n-gc=${number}`
   | `--semi-space-growth-factor=${number}`
   | "--no-concurrent-array-buffer-sweeping"
   | "--expose-gc";

@@ -93,6 +93,26 @@ function testInternalsOf(node: string): void {
     expect(printedBy(body, ["--no-incremental-marking", "--max-semi-space-size=1"])).toEqual([false, true]);
   });
 
+  test("--retain-maps-for-n-gc keeps optimized code although no object of its hidden class is left", () => {
+    const bodyFor = (collections) => `
+      const collect = internals.garbageCollector();
+      internals.setV8Flag("--retain-maps-for-n-gc=${collections}");
+      class Request {
+        constructor(size) { this.size = size; }
+      }
+      const sizeOf = (request) => request.size;
+      const serve = () => void sizeOf(new Request(1));
+      %NeverOptimizeFunction(serve);
+      %PrepareFunctionForOptimization(sizeOf);
+      serve();
+      %OptimizeFunctionOnNextCall(sizeOf);
+      serve();
+      for (let round = 0; round < 5; round += 1) collect();
+      print(%ActiveTierIsTurbofan(sizeOf));
+    `;
+    expect([2, 1000].map((count) => printedBy(bodyFor(count), ["--allow-natives-syntax"]))).toEqual([false, true]);
+  });
+
   test("a minor collection can be asked for, and frees buffers before it returns", () => {
     const { kinds, freedMiB } = printedBy(`
       const collect = internals.garbageCollector();

@@ -92,3 +92,13 @@ test("a large heap may grow by a smaller share between collections than a small 
   const [whenSmall, whenLarge] = flags.map((flag) => Number(/^--heap-growing-percent=(\d+)$/.exec(flag)[1]));
   expect(whenLarge).toBeLessThan(whenSmall);
 });
+
+test("a server's optimized code outlasts full collections", async () => {
+  const flag = await printedBy(`
+    v8.setFlagsFromString = (flag) => flag.startsWith("--retain-maps") && print(flag);
+    syncBuiltinESMExports();
+    setInterval(() => {}, 1000);
+    keepHeapHeadroom();
+  `);
+  expect(flag).toBe("--retain-maps-for-n-gc=1000");
+});

@@ -13,12 +13,21 @@ const headroomBytes = 64 * 2 ** 20;
 
 const checkEveryMs = 1000;
 
+/**
+ * V8 drops a hidden class after two full collections that found no object of it, and with it all optimized code that
+ * expects the class. A request's objects are gone between requests, so a server would keep compiling the same code.
+ */
+const classesKeptForCollections = 1000;
+
 /** From 100, at which collections take a small share of the time, to 300, the most that V8 would choose by itself. */
 function growthPercentFor(usedBytes: number): number {
   return 100 * Math.min(3, Math.max(1, Math.round(headroomBytes / usedBytes)));
 }
 
-/** Fits the growth between full collections to the size of the heap, for the rest of the process's life. */
+/**
+ * Fits the growth between full collections to the size of the heap, and lets optimized code outlast them, for the rest
+ * of the process's life.
+ */
 export function keepHeapHeadroom(): void {
   if (isMemoryScarce) return;
   let lastPercent: number | undefined;
@@ -31,5 +40,8 @@ export function keepHeapHeadroom(): void {
     lastPercent = percent;
     routine.after(alignedMs(clock, checkEveryMs), check);
   };
-  routine.after(checkEveryMs, check);
+  routine.after(checkEveryMs, () => {
+    check();
+    setV8Flag(`--retain-maps-for-n-gc=${classesKeptForCollections}`);
+  });
 }
