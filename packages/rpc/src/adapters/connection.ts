@@ -225,8 +225,11 @@ export class Session<Carrier extends Transport> {
 
   #onUseChanged(): void {
     if (this.#state === "ended") return;
-    if (this.#state === "retired" && this.#streams === 0) this.end();
-    else if (this.#streams + this.#waiting.size > 0) this.transport.socket?.ref();
-    else this.transport.socket?.unref();
+    if (this.#state === "retired" && this.#streams === 0) return this.end();
+    const { socket } = this.transport;
+    // Calls may end before the session hears of its socket's end. Node.js would add a listener for each of them.
+    if (!socket || socket.destroyed) return;
+    if (this.#streams + this.#waiting.size > 0) socket.ref();
+    else socket.unref();
   }
 }

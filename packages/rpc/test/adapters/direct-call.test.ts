@@ -1,5 +1,6 @@
+import { Socket } from "node:net";
 import { Server, ServerCredentials, credentials, type handleUnaryCall } from "@grpc/grpc-js";
-import { afterEach, beforeEach, expect, test } from "@jest/globals";
+import { afterEach, beforeEach, expect, jest, test } from "@jest/globals";
 import { type Channel, type Listener, QuorumError, unaryRoute } from "@quorumfs/core";
 import { ChunkServiceClient, ChunkServiceService, StatChunksRequest, type StatChunksResponse } from "@quorumfs/proto";
 import { grpcNetwork } from "../../src/index.js";
@@ -50,6 +51,15 @@ test("a direct call can time out or be cancelled", async () => {
   await expect(channel.unary(statChunks, request, { signal: caller.signal })).rejects.toMatchObject({
     code: "cancelled",
   });
+});
+
+test("many calls that fail with their connection leave no listeners on it, of which Node.js would warn", async () => {
+  await listener.close(0);
+  using refs = jest.spyOn(Socket.prototype, "ref");
+  const calls = await Promise.allSettled(Array.from({ length: 20 }, () => channel.unary(statChunks, request, {})));
+  await new Promise((resolve) => setTimeout(resolve, 10));
+  expect(calls.filter(({ status }) => status === "rejected")).toHaveLength(20);
+  expect(refs.mock.contexts[0].listenerCount("connect")).toBeLessThan(10);
 });
 
 test("thousands of cancelled calls do not disturb the others on their connection", async () => {
