@@ -44,7 +44,8 @@ export function launchChromium(): Promise<Browser> {
         "install it (apt-get install chromium), or name one by the environment: CHROMIUM=/path/to/chrome",
     );
   }
-  return chromium.launch({ executablePath, args });
+  // Containers often have no locale, and Chromium then cannot read a dropped file whose name is not ASCII.
+  return chromium.launch({ executablePath, args, env: { ...process.env, LC_ALL: "C.UTF-8" } });
 }
 
 function onPath(): string | undefined {
