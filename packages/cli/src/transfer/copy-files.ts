@@ -56,7 +56,7 @@ export async function copyFiles(
   try {
     await forEachFile(context, copies, {
       bytesOf: (copy) => (copy instanceof QuorumError ? 0 : copy.size),
-      // No content passes through this process, so every copy counts as a small file.
+      // Content rarely passes through this process, and the SDK then bounds its memory. So every file counts as small.
       sizeOf: () => 0,
       act: async (copy, meter) => {
         if (copy instanceof QuorumError) throw copy;

@@ -93,7 +93,7 @@ test("a large heap may grow by a smaller share between collections than a small 
   expect(whenLarge).toBeLessThan(whenSmall);
 });
 
-test("a server's optimized code outlasts full collections", async () => {
+test("a server tells V8 to keep hidden classes through full collections", async () => {
   const flag = await printedBy(`
     v8.setFlagsFromString = (flag) => flag.startsWith("--retain-maps") && print(flag);
     syncBuiltinESMExports();
