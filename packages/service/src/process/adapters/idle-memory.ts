@@ -14,12 +14,6 @@ const checkEveryMs = 15_000;
  * would stop it for seconds.
  */
 const idleShare = 0.1;
-/**
- * Compacting also discards optimized code, which slows the next few thousand requests by a quarter. So after real load,
- * which is more than a start takes, a process waits in case another burst follows.
- */
-const loadShare = 0.2;
-const afterLoadMs = 60_000;
 /** A collection stops the process for a few milliseconds per MiB, so it must be worth it, and the heap must be small. */
 const growthBytesMin = 12 * 2 ** 20;
 const heapBytesMax = 128 * 2 ** 20;
@@ -28,16 +22,13 @@ const heapBytesMax = 128 * 2 ** 20;
 export function shrinkWhenIdle(clock: Clock, coresOf: () => number = processorShare): void {
   if (!process.features.inspector) return;
   let shrunkBytes = 0;
-  let loadedAtMs = -Infinity;
   const wait = (): void => {
     const [sinceMs, before] = [clock.nowMs(), process.cpuUsage()];
     clock.after(checkEveryMs, () => {
       const { user, system } = process.cpuUsage(before);
-      const nowMs = clock.nowMs();
-      const usedShare = (user + system) / 1000 / (nowMs - sinceMs) / Math.min(1, coresOf());
-      if (usedShare >= loadShare) loadedAtMs = nowMs;
+      const usedCores = (user + system) / 1000 / (clock.nowMs() - sinceMs);
       const isWorthIt = heldBytes() - shrunkBytes > growthBytesMin && getHeapStatistics().used_heap_size < heapBytesMax;
-      if (isWorthIt && usedShare < idleShare && nowMs - loadedAtMs >= afterLoadMs)
+      if (isWorthIt && usedCores < idleShare * Math.min(1, coresOf()))
         compactHeap().then(() => (shrunkBytes = heldBytes()), noop);
       wait();
     });
