@@ -5,6 +5,7 @@ import {
   ignore,
   invalidArgument,
   ipAddressIn,
+  nameNodes,
   noop,
   QuorumError,
   requireWholeNumber,
@@ -84,7 +85,7 @@ const show = command({
     // The entries need no SuperNode, and only that knows of departed nodes.
     const findingGap = cluster.audit.gap(query);
     findingGap.catch(noop);
-    const rows = printer.rows<AuditEntry>({ line: entryLine });
+    const rows = printer.rows<AuditEntry>({ line: (entry) => entryLine(entry, cluster.layout.knownNodes()) });
     let failure: QuorumError | undefined;
     let count = 0;
     try {
@@ -117,11 +118,11 @@ function countOf(limit: number | undefined, since: string | undefined): number |
 }
 
 /** Formats an entry like `2026-11-20 16:43:36Z  ci               put     builds/app.tar  ok  version 3, 1.2 MiB`. */
-function entryLine(entry: AuditEntry): string {
+function entryLine(entry: AuditEntry, known: KnownNodes): string {
   const { at, operation, bucket, path, outcome, note } = entry;
   if (note !== undefined) {
     const subject = bucket === undefined ? "" : `bucket ${bucket}: `;
-    return `${timeText(at)}  ${`(DataNode ${entry.node})`.padEnd(callerChars)}  ${printable(`${subject}${note}`)}`;
+    return `${timeText(at)}  ${`(${nameNodes(known, entry.node)})`.padEnd(callerChars)}  ${printable(`${subject}${note}`)}`;
   }
   // The address of a caller without a name is in the second column.
   const address = (entry.key ?? entry.by) && entry.address && (ipAddressIn(entry.address) ?? entry.address);

@@ -1,5 +1,5 @@
 import type { AbortedUpload, UnfinishedUpload } from "@quorumfs/client";
-import { formatBytes, invalidArgument, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { formatBytes, invalidArgument, nameNodes, type NodeFailure, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { parseMoment } from "../options/moment.js";
@@ -37,7 +37,7 @@ const list = command({
       for (const upload of uploads) await rows.add(upload);
       await rows.end();
     }
-    reportUnreachable(context, unreachable);
+    await reportUnreachable(context, unreachable);
   },
 });
 
@@ -78,7 +78,7 @@ const abort = command({
       await rows.add({ name, uploadId, ...aborted });
     }
     await rows.end();
-    reportUnreachable(context, unreachable);
+    await reportUnreachable(context, unreachable);
     if (selectedUploads.length === 0 && !recursive) {
       throw new QuorumError({ code: "not_found", message: `${remote} has no such unfinished upload` });
     }
@@ -130,11 +130,13 @@ function abortedLine({ name, uploadId, freedBytes, keptBytes }: AbortedRow): str
 }
 
 /** Reports each unreachable node once, and ends the command as a partial success. */
-function reportUnreachable({ printer }: Context, unreachable: readonly NodeFailure[]): void {
+async function reportUnreachable(context: Context, unreachable: readonly NodeFailure[]): Promise<void> {
+  const known = (await context.cluster()).layout.knownNodes();
   const errors = [...new Map(unreachable.map(({ node, reason }) => [node, reason]))].map(
-    ([node, reason]) => new QuorumError({ code: "unavailable", message: `DataNode ${node} was left out: ${reason}` }),
+    ([node, reason]) =>
+      new QuorumError({ code: "unavailable", message: `${nameNodes(known, node)} was left out: ${reason}` }),
   );
-  for (const error of errors) printer.problem(error);
+  for (const error of errors) context.printer.problem(error);
   const [first] = errors;
   if (first) throw new Reported(first, partialSuccess);
 }

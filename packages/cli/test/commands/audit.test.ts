@@ -130,8 +130,10 @@ test("verify fails on a missing log until it is accepted, and still lists it aft
   });
 });
 
-test("verify and accept name the machine of a member", async () => {
+test("show, verify and accept name the machine of a member", async () => {
   const layout = Object.assign(new MemoryLayout(), { known: [{ id: 2, address: "n3:7100" }] });
+  const entries = [{ ...entry, note: "something is missing" }];
+  expect((await run({ layout, entries }, "show")).out).toContain("(DataNode 2 on n3)");
   const checks = [{ ...sound, node: 4, keptBy: 2, findings: [missing] }];
   expect((await run({ layout, checks }, "verify")).out).toContain("node 2 on n3 keeps its log\nnode 4: its log");
   expect((await run({ layout }, "accept", "2", "--reason", "lost")).out).toContain("accepted for node 2 on n3: ");

@@ -11,6 +11,7 @@ import { capitalized, formatBytes, formatCount, formatTime } from "../ui/format.
 import { type Child, h } from "../ui/h.js";
 import { onlyForOperators } from "../ui/hidden-note.js";
 import { loadable } from "../ui/loadable.js";
+import { onMachine } from "../ui/on-machine.js";
 import { panel } from "../ui/panel.js";
 import { onCleanup, untracked } from "../ui/scope.js";
 import { displayName, nameOfDisplayed } from "../ui/display-name.js";
@@ -133,7 +134,7 @@ function emptyNote(buckets: readonly BucketView[]): HTMLElement {
  * `by` is the component that made the call, such as `gateway`, if it was not a client.
  */
 function whoCell({ key, keyLabel, user, person, session, by, address, note: text, node }: AuditEntryView): Child {
-  if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}`);
+  if (text !== null) return h("span", { class: "muted" }, `DataNode ${node}${onMachine(node)}`);
   const origin = [address && `from ${address.replace(/(?<=\]|\.\d+):\d+$/, "")}`, by && `via ${by}`]
     .filter(Boolean)
     .join(" ");
