@@ -55,3 +55,33 @@ test("the leader is checked once a second during a watch, and twice while a call
   expect(await checksIn(10_100)).toBe(20);
   channel.close();
 });
+
+test("a process that stalls checks the leader less often, and does not turn to the others so soon", async () => {
+  const clock = new VirtualClock();
+  const asked = [];
+  const connect = ({ address }) => ({
+    unary: async (method) => {
+      if (method !== ControlServiceService.findLeader) return new Promise(() => undefined);
+      asked.push(address);
+      await pause(clock, 300);
+      return { leads: address === "first" };
+    },
+    close: () => undefined,
+  });
+  clock.stalls.noteTimer(clock.nowMs() - 1550, clock.nowMs());
+  const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network: { connect }, clock });
+  void channel.unary(AdminServiceService.getStatus, {}, {});
+  await clock.settle(pause(clock, 5000));
+  expect(asked).toEqual(["first", "first", "first"]);
+  channel.close();
+});
+
+test("a process that stalls waits longer for a leader's answer", async () => {
+  const clock = new VirtualClock();
+  const unary = () => pause(clock, 6000).then(() => ({ leads: true }));
+  const network = { connect: () => ({ unary, close: () => undefined }) };
+  clock.stalls.noteTimer(clock.nowMs() - 1550, clock.nowMs());
+  const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network, clock });
+  await expect(clock.settle(channel.unary(AdminServiceService.getStatus, {}, {}))).resolves.toEqual({ leads: true });
+  channel.close();
+});

@@ -8,7 +8,7 @@
  * An operation that need not wait creates one promise, and no timer or AbortController: at tens of thousands of
  * operations per second, each of them counts.
  */
-import { assert, type CancelTimer, noop, QuorumError } from "@quorumfs/core";
+import { assert, type CancelTimer, graceMs, noop, QuorumError } from "@quorumfs/core";
 import type { FileResponse } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import { type NextStep, RetryPolicy } from "../retry/retry-policy.js";
@@ -137,7 +137,10 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     if (hasQueued && remainingMs < marginFactor * target.latency[kind].expectedMs(nowMs)) {
       return this.#fail(this.#policy.queueTooLongError(spec.timeoutMs - remainingMs, remainingMs));
     }
-    const timeoutMs = Math.min(remainingMs, attemptTimeoutMs(target, kind) * 2 ** this.#slowAttempts);
+    const timeoutMs = Math.min(
+      remainingMs,
+      attemptTimeoutMs(target, kind) * 2 ** this.#slowAttempts + graceMs(deps.clock),
+    );
     const mutation = mutationIn(spec.request);
     if (mutation) mutation.mayHaveRun = this.#policy.mayHaveRun;
     spec.tracer?.recordAttempt(target.id, nowMs, spec.verb);

@@ -1,4 +1,4 @@
-import type { CancelTimer, Clock } from "@quorumfs/core";
+import { type CancelTimer, type Clock, graceMs } from "@quorumfs/core";
 import type { WaitingRequest } from "./target.js";
 
 /**
@@ -55,8 +55,8 @@ export class LateRequestDetector {
 
   /** An operation has started waiting. */
   recordSent(request: WaitingRequest): void {
-    const { kind, lateMs } = this.#options;
-    if (request.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs());
+    const { clock, kind, lateMs } = this.#options;
+    if (request.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs() + graceMs(clock));
   }
 
   close(): void {
@@ -67,7 +67,7 @@ export class LateRequestDetector {
     const { clock, kind, waiting, lateMs, onLate } = this.#options;
     this.#cancelTimer = clock.after(delayMs, () => {
       this.#cancelTimer = undefined;
-      const lateSinceMs = clock.nowMs() - lateMs();
+      const lateSinceMs = clock.nowMs() - lateMs() - graceMs(clock);
       let anyWaiting = false;
       // Iterate over a copy: the callbacks may remove and add entries.
       for (const request of [...waiting]) {
@@ -76,7 +76,7 @@ export class LateRequestDetector {
         if (request.sentAtMs > lateSinceMs) break;
         onLate(request);
       }
-      if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs);
+      if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs + graceMs(clock) / 10);
     });
   }
 }

@@ -53,6 +53,19 @@ describe("a node that is slow, not dead", () => {
     expect(cluster.operations.length).toBeLessThanOrEqual(2);
   });
 
+  it.each(["get", "put"])("a client that has just stalled sends a slow %s only once", async (verb) => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    const operation = (index) => (verb === "get" ? fs.get(`files/${index}`) : fs.put(`files/${index}`, "text"));
+    slowNode(cluster, 0, 0);
+    await perform(cluster, 100, operation);
+    cluster.clock.stalls.noteTimer(cluster.clock.nowMs() - 1550, cluster.clock.nowMs());
+    cluster.react = (_node, request) => ({ afterMs: 3000, result: resultOf(request) });
+    const before = cluster.operations.length;
+    expect(await perform(cluster, 1, operation)).toEqual([3000]);
+    expect(cluster.operations.length - before).toBe(1);
+  });
+
   it("the losing request of a hedged read is cancelled", async () => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);

@@ -18,6 +18,7 @@ const halfLifeMs = 10_000;
 const pausesMax = 32;
 /** A stall shows only if a timer falls due in it, and a command may have no other timers. */
 const stepMs = 1000;
+const skippedRoundsMax = 2;
 
 /** The recent stalls of one thread. Its clock reports each timer. */
 export class Stalls {
@@ -69,6 +70,15 @@ export function listenedMs(clock: StallClock, sinceMs: number): number {
 export function graceMs(clock: StallClock): number {
   const nowMs = clock.nowMs();
   return clock.stalls?.excusedMs(nowMs, nowMs) ?? 0;
+}
+
+/**
+ * The interval of a poll or heartbeat. A process that is short of CPU would spend most of it on those, so it skips
+ * as many rounds as its recent stalls take, and at most two of three. That uses up no more than a third of its grace.
+ */
+export function spacedMs(clock: StallClock, intervalMs: number): number {
+  const stalledRounds = Math.floor(graceMs(clock) / stallsPerRoundTrip / intervalMs);
+  return intervalMs * (1 + Math.min(stalledRounds, skippedRoundsMax));
 }
 
 /** What a peer's request for time adds to this process's own grace. Each covers both ends, so the larger one counts. */

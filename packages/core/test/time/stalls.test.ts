@@ -1,6 +1,15 @@
 import { expect, test } from "@jest/globals";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
-import { afterListening, extraGraceMs, graceMs, graceMsMax, listenedMs, noop, Stalls } from "../../src/index.js";
+import {
+  afterListening,
+  extraGraceMs,
+  graceMs,
+  graceMsMax,
+  listenedMs,
+  noop,
+  spacedMs,
+  Stalls,
+} from "../../src/index.js";
 
 function stall(clock, lengthMs) {
   clock.after(0, noop);
@@ -74,4 +83,16 @@ test("a cancelled timeout leaves no timer, also after it was extended", () => {
   stall(clock, 5000);
   cancel();
   expect(clock.timers).toBe(0);
+});
+
+test.each([
+  [0, 150],
+  [190, 150],
+  [200, 300],
+  [350, 450],
+  [60_000, 450],
+])("after a stall of %d ms, heartbeats of 150 ms are %d ms apart", (lengthMs, apartMs) => {
+  const clock = new VirtualClock({ manualTurns: true });
+  stall(clock, lengthMs);
+  expect(spacedMs(clock, 150)).toBe(apartMs);
 });

@@ -34,6 +34,9 @@ export const directMethods: ReadonlyMap<string, DirectStreams> = new Map<MethodP
   ["/quorumfs.v1.MaintenanceService/CheckHealth", "both"],
   ["/quorumfs.v1.ControlService/FindLeader", "kept"],
   ["/quorumfs.v1.AccessService/ListRevocations", "kept"],
+  ["/quorumfs.v1.ReplicaService/Witness", "kept"],
+  // A gateway repeats this call while only a bucket's policy allows its requests.
+  ["/quorumfs.v1.AdminService/GetBucket", "kept"],
 ]);
 
 /** The polls before a stream is kept: more than most commands make, so that they are spared another connection. */

@@ -21,6 +21,7 @@ import {
   type Network,
   pause,
   QuorumError,
+  spacedMs,
 } from "@quorumfs/core";
 import { type Cluster, ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto";
 import { type FoundLeader, searchLeader } from "./leader-search.js";
@@ -290,7 +291,10 @@ export class LeaderChannel implements Channel {
       if (this.#check?.cancel === cancel) this.#check = undefined;
       this.#scheduleLeaderCheck();
     };
-    const cancel = clock.after(alignedMs(clock, everyMs), () => void this.#search().then(reschedule, reschedule));
+    const cancel = clock.after(
+      alignedMs(clock, spacedMs(clock, everyMs)),
+      () => void this.#search().then(reschedule, reschedule),
+    );
     this.#check?.cancel();
     this.#check = { everyMs, cancel };
   }

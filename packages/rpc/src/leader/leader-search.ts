@@ -65,14 +65,17 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
       if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
       pollOthers();
       if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
-      await pause(clock, pollEveryMs + (found ? 0 : Math.min(graceMs(clock), pollDelayMsMax)), signal);
+      await pause(clock, pollEveryMs + (found ? 0 : slowPollMs(clock)), signal);
     }
   };
 
   options.signal.addEventListener("abort", end);
-  const cancelHeadStart = clock.after(likelyLeader.isRelayed ? relayHeadStartMs : headStartMs, pollOthers);
+  const cancelHeadStart = clock.after(
+    likelyLeader.isRelayed ? relayHeadStartMs : headStartMs + slowPollMs(clock),
+    pollOthers,
+  );
   void poll(likelyLeader.address);
-  await pause(clock, searchTimeoutMs, signal);
+  await pause(clock, searchTimeoutMs + graceMs(clock), signal);
   end();
   cancelHeadStart();
   options.signal.removeEventListener("abort", end);
@@ -82,6 +85,10 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   throw (
     errors.find(({ code }) => code === "permission_denied") ?? noLeaderError(followers, adviceFor(rejoining), errors[0])
   );
+}
+
+function slowPollMs(clock: Clock): number {
+  return Math.min(graceMs(clock), pollDelayMsMax);
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {

@@ -1,4 +1,5 @@
 import {
+  alignedMs,
   type Ballot,
   CancelSource,
   type Clock,
@@ -13,7 +14,7 @@ import type { GroupMember } from "@quorumfs/proto";
 import { withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
 import { pagesOf } from "./rows.js";
-import { nextBeatMs, overdueMs, silenceMs, voteTimeoutMs } from "./timing.js";
+import { beatEveryMs, overdueMs, silenceMs, voteTimeoutMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 
 export interface FollowerOptions {
@@ -71,13 +72,15 @@ export class Follower {
     const { voter, round, clock } = this.#options;
     while (!this.#isClosed) {
       const sentAtMs = clock.nowMs();
+      // Taken first, so that the grace which this message asks for covers it.
+      const everyMs = beatEveryMs(clock);
       const maySendNext = await this.#send();
       const isBehind = !sameBallot(this.#held, voter.state.accepted) || this.#confirmedRound < round();
       // On a busy machine each wait costs a long turn of the event loop.
-      const isBeatDue = clock.nowMs() - sentAtMs >= overdueMs;
+      const isBeatDue = clock.nowMs() - sentAtMs >= Math.max(overdueMs, everyMs);
       if (this.#isClosed || (maySendNext && (isBehind || isBeatDue))) continue;
       this.#idle = new CancelSource();
-      await pause(clock, nextBeatMs(clock), this.#idle);
+      await pause(clock, alignedMs(clock, everyMs), this.#idle);
     }
   }
 

@@ -15,6 +15,8 @@ const callTimeoutMs = 10_000;
 const retryMs = 300;
 /** Long enough for SuperNodes that are started at the same time, short enough for a person who mistyped the address. */
 const joinTimeoutMs = 30_000;
+/** On a slow machine, each attempt takes several round trips, and the first few may time out. */
+const gracesPerJoin = 20;
 
 interface ConnectionOptions {
   readonly network: Network;
@@ -48,7 +50,7 @@ export async function joinGroup(newcomer: Newcomer, options: JoinOptions): Promi
       } catch (cause) {
         const { code, message: reason } = QuorumError.from(cause);
         const isTemporary = code === "unavailable" || code === "unknown_outcome";
-        if (!isTemporary || signal.aborted || clock.nowMs() >= deadlineMs) {
+        if (!isTemporary || signal.aborted || clock.nowMs() >= deadlineMs + gracesPerJoin * graceMs(clock)) {
           throw new QuorumError({ code, message: `cannot join ${addresses.join(",")}: ${reason}`, cause });
         }
         if (attempt === 1) log.warn("supernode.join-delayed", { reason });

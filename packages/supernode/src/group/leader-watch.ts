@@ -23,12 +23,16 @@ export interface LeaderWatchOptions {
 
 /** A timer may fire this much too early. */
 const timerSlackMs = 2;
+/** A slow leader's heartbeats come at most this much later. With a later alarm, this process could miss its own stalls. */
+const rarerBeatsMsMax = 600;
 
 interface Silence {
   readonly sinceMs: number;
   readonly graceMs: number;
   /** How long a leader that may be running is waited for. */
   readonly limitMs: number;
+  /** When the next heartbeat is overdue. A leader that asks for time sends fewer. */
+  readonly overdueAtMs: number;
   /** When a call showed that the leader is not running. */
   goneAtMs?: number;
   /** Whether the leader has been called for its overdue heartbeat, which is done only once. */
@@ -63,9 +67,9 @@ export class LeaderWatch {
    * @param graceMs the extra time that it has asked for
    */
   resetTimeout(streamEnded: CancelSignal | undefined, graceMs?: number): void {
-    this.#silence = newSilence(this.#options, extraGraceMs(this.#options.clock, graceMs));
+    this.#silence = newSilence(this.#options, graceMs);
     // While heartbeats come in time, the alarm never wakes the process.
-    this.#setAlarm(overdueMs);
+    this.#setAlarm(this.#silence.overdueAtMs - this.#silence.sinceMs);
     if (streamEnded === this.#streamEnded) return;
     this.#streamEnded?.removeEventListener("abort", this.#onStreamEnd);
     this.#streamEnded = streamEnded;
@@ -79,7 +83,7 @@ export class LeaderWatch {
       const silence = this.#silence;
       const turnInMs = this.#turnInMs();
       if (turnInMs <= 0) return true;
-      const probeInMs = silence.isProbed ? Infinity : silence.sinceMs + overdueMs - clock.nowMs();
+      const probeInMs = silence.isProbed ? Infinity : silence.overdueAtMs - clock.nowMs();
       if (probeInMs <= 0) {
         silence.isProbed = true;
         await this.#probe(silence);
@@ -133,6 +137,8 @@ export class LeaderWatch {
   }
 }
 
-function newSilence({ clock, backOff }: LeaderWatchOptions, graceMs = 0): Silence {
-  return { sinceMs: clock.nowMs(), graceMs, limitMs: backOff.stretch(silenceMs) + graceMs, isProbed: false };
+function newSilence({ clock, backOff }: LeaderWatchOptions, askedMs = 0): Silence {
+  const [sinceMs, graceMs] = [clock.nowMs(), extraGraceMs(clock, askedMs)];
+  const overdueAtMs = sinceMs + overdueMs + Math.min(askedMs, rarerBeatsMsMax);
+  return { sinceMs, graceMs, limitMs: backOff.stretch(silenceMs) + graceMs, overdueAtMs, isProbed: false };
 }

@@ -8,13 +8,16 @@ import {
   QuorumError,
   type Random,
   type Semaphore,
+  alignedMs,
+  graceMsMax,
+  listenedMs,
 } from "@quorumfs/core";
 import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { EventLog } from "../events/event-log.js";
 import { addressesOf, changedGroup, groupOfOne, memberOf, type Newcomer, nextGroup, withMember } from "./group.js";
 import type { Term } from "./term.js";
-import { nextBeatMs, isolationMs } from "./timing.js";
+import { beatEveryMs, isolationMs } from "./timing.js";
 import { newMemberId } from "./voter-record.js";
 
 /** How long a join waits for the newcomer's copy of the state. If that takes longer, the newcomer asks again. */
@@ -121,12 +124,16 @@ export class Roster {
   }
 
   async #write(group: Group, by = "the SuperNode"): Promise<void> {
-    const { term, events, onRemoved } = this.#options;
+    const { term, events, onRemoved, clock } = this.#options;
     const before = this.#group;
     await term.setGroup(group);
     this.#publish();
     for (const { id, address, leaving } of group.members) {
-      if (!memberOf(before, id)) this.#report("supernode.joined", address, "has joined the cluster");
+      if (!memberOf(before, id)) {
+        this.#report("supernode.joined", address, "has joined the cluster");
+        // Its machine is still starting, and it cannot ask for time.
+        this.#absences.set(id, { sinceMs: clock.nowMs() + graceMsMax, isReported: false });
+      }
       if (leaving) this.#report("supernode.removed", address, `was removed from the cluster by ${by}`, { by });
     }
     // Store the events now: a leader that removes itself could not do so later.
@@ -145,7 +152,7 @@ export class Roster {
       await changes
         .run(() => this.#applyAutomaticChanges())
         .catch((thrown: unknown) => log.warn("supernode.change-failed", { reason: QuorumError.from(thrown).message }));
-      await pause(clock, nextBeatMs(clock), stopping);
+      await pause(clock, alignedMs(clock, beatEveryMs(clock)), stopping);
     }
   }
 
@@ -158,7 +165,7 @@ export class Roster {
         this.#absences.delete(id);
       } else if (!absence) {
         this.#absences.set(id, { sinceMs: clock.nowMs(), isReported: false });
-      } else if (!absence.isReported && clock.nowMs() - absence.sinceMs >= isolationMs) {
+      } else if (!absence.isReported && listenedMs(clock, absence.sinceMs) >= isolationMs) {
         absence.isReported = true;
         this.#report("supernode.down", address, "is down");
       }

@@ -6,6 +6,7 @@
  * A SuperNode that has always been alone has no group. It writes straight to its disk until a second one joins.
  */
 import {
+  alignedMs,
   assert,
   type Ballot,
   type CancelTimer,
@@ -24,7 +25,7 @@ import type { ElectionBackOff } from "./election-back-off.js";
 import { Follower } from "./follower.js";
 import { hasQuorum, memberOf, withHeld } from "./group.js";
 import type { Peers } from "./peers.js";
-import { isolationMs, nextBeatMs, silenceMs, writeTimeoutMs } from "./timing.js";
+import { beatEveryMs, isolationMs, silenceMs, writeTimeoutMs } from "./timing.js";
 import type { Voter } from "./voter.js";
 import { founderState } from "./voter-record.js";
 
@@ -248,7 +249,7 @@ export class Term {
   #armCheck(): void {
     const { clock, backOff } = this.#options;
     if (this.#isOver) return;
-    this.#cancelCheck = clock.after(nextBeatMs(clock), () => {
+    this.#cancelCheck = clock.after(alignedMs(clock, beatEveryMs(clock)), () => {
       const isIsolated =
         this.#followers.size > 0 && !this.#hasQuorum(({ silentMs }) => silentMs < backOff.stretch(isolationMs));
       if (isIsolated) this.end("no majority of the SuperNodes follows it");

@@ -1,5 +1,5 @@
 /** The timeouts between SuperNodes. They decide how fast a takeover is; safety does not depend on them. */
-import { alignedMs, type Clock } from "@quorumfs/core";
+import { type Clock, spacedMs } from "@quorumfs/core";
 
 /** The interval between the leader's heartbeats. */
 export const beatMs = 150;
@@ -22,7 +22,7 @@ export const isolationMs = 2000;
 /** A leader whose write takes this long steps down too, because its own disk may be hanging. */
 export const writeTimeoutMs = 10_000;
 
-/** The delay until the leader's next heartbeat. */
-export function nextBeatMs(clock: Clock): number {
-  return alignedMs(clock, clock.pace?.isUnused ? unusedBeatMs : beatMs);
+/** The present interval between the leader's heartbeats. */
+export function beatEveryMs(clock: Clock): number {
+  return spacedMs(clock, clock.pace?.isUnused ? unusedBeatMs : beatMs);
 }

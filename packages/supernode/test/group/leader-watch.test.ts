@@ -30,3 +30,19 @@ test.each([
   expect((await clock.settle(turnAtMs)) - endedAtMs).toBe(waitMs);
   expect(answers).toEqual([]);
 });
+
+test("a leader that has asked for time is not probed between its rarer heartbeats", async () => {
+  const clock = new VirtualClock();
+  const probedAtMs = [];
+  const peers = { ask: async () => probedAtMs.push(clock.nowMs()) };
+  const watch = new LeaderWatch({ voter, peers, clock, backOff: new ElectionBackOff(clock) });
+  const turn = watch.awaitTurn(new AbortController().signal);
+  for (let beat = 0; beat < 10; beat++) {
+    watch.resetTimeout(undefined, 1000);
+    await clock.settle(pause(clock, 450));
+  }
+  const lastBeatMs = clock.nowMs() - 450;
+  await clock.settle(turn);
+  expect(probedAtMs).toEqual([lastBeatMs + overdueMs + 600]);
+  expect(clock.nowMs()).toBe(lastBeatMs + silenceMs + 1000);
+});

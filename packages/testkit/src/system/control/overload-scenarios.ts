@@ -25,6 +25,10 @@ export async function throttled(bed: ControlBed): Promise<void> {
         await bed.world.sleep(30);
       }
     }
+    // A follower cannot ask for time, so it gets that of its leader.
+    const leader = await bed.leader();
+    await stall(bed, leader, 1500);
+    await stall(bed, bed.random.pick(superNodes.filter((server) => server !== leader)), 8000);
   });
 }
 
@@ -57,6 +61,7 @@ async function withoutBlame(bed: ControlBed, overload: () => Promise<void>): Pro
   await overload();
   await bed.world.sleep(5000);
   assert(!bed.cluster.logs.counts.has("supernode.stepped-down"), "a slow leader was deposed");
+  assert(!bed.cluster.logs.counts.has("supernode.down"), "a slow follower was called down");
   const { events } = await bed.client.events({ kinds: ["node.down"] });
   assert(events.length === 0, "a slow DataNode was called down");
 }

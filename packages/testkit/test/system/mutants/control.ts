@@ -62,6 +62,12 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     /slow leader was deposed|called down/,
   ],
   [
+    "a slow leader gives a silent follower more time",
+    patch("group/roster.ts", "listenedMs(clock, absence.sinceMs)", "clock.nowMs() - absence.sinceMs"),
+    "throttled",
+    /slow follower was called down/,
+  ],
+  [
     "a slow leader gets the time that it asks for",
     patch("group/participant.ts", "request.graceMs", "0"),
     "slowing",
