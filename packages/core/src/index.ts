@@ -607,7 +607,16 @@ export {
 export { differingSubRanges, SubRangeSet } from "./sync/sub-range-set.js";
 export { watchForStep } from "./time/clock-step.js";
 export { ClusterClock } from "./time/cluster-clock.js";
-export { afterListening, extraGraceMs, graceMs, graceMsMax, listenedMs, spacedMs, Stalls } from "./time/stalls.js";
+export {
+  afterListening,
+  extraGraceMs,
+  graceMs,
+  graceMsMax,
+  listenedMs,
+  ongoingGraceMs,
+  spacedMs,
+  Stalls,
+} from "./time/stalls.js";
 export {
   byClock,
   type ClockRound,

@@ -68,7 +68,7 @@ test("a process that stalls checks the leader less often, and does not turn to t
     },
     close: () => undefined,
   });
-  clock.stalls.noteTimer(clock.nowMs() - 1550, clock.nowMs());
+  clock.keepStalling();
   const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network: { connect }, clock });
   void channel.unary(AdminServiceService.getStatus, {}, {});
   await clock.settle(pause(clock, 5000));
@@ -80,7 +80,7 @@ test("a process that stalls waits longer for a leader's answer", async () => {
   const clock = new VirtualClock();
   const unary = () => pause(clock, 6000).then(() => ({ leads: true }));
   const network = { connect: () => ({ unary, close: () => undefined }) };
-  clock.stalls.noteTimer(clock.nowMs() - 1550, clock.nowMs());
+  clock.keepStalling();
   const channel = new LeaderChannel({ addresses: ["first", "second"], connection: {}, network, clock });
   await expect(clock.settle(channel.unary(AdminServiceService.getStatus, {}, {}))).resolves.toEqual({ leads: true });
   channel.close();

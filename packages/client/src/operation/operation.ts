@@ -8,7 +8,7 @@
  * An operation that need not wait creates one promise, and no timer or AbortController: at tens of thousands of
  * operations per second, each of them counts.
  */
-import { assert, type CancelTimer, graceMs, noop, QuorumError } from "@quorumfs/core";
+import { assert, type CancelTimer, noop, ongoingGraceMs, QuorumError } from "@quorumfs/core";
 import type { FileResponse } from "@quorumfs/proto";
 import { errorFromDetail } from "@quorumfs/rpc";
 import { type NextStep, RetryPolicy } from "../retry/retry-policy.js";
@@ -139,7 +139,7 @@ export class Operation<Result> implements TicketOwner, AttemptOwner {
     }
     const timeoutMs = Math.min(
       remainingMs,
-      attemptTimeoutMs(target, kind) * 2 ** this.#slowAttempts + graceMs(deps.clock),
+      attemptTimeoutMs(target, kind) * 2 ** this.#slowAttempts + ongoingGraceMs(deps.clock),
     );
     const mutation = mutationIn(spec.request);
     if (mutation) mutation.mayHaveRun = this.#policy.mayHaveRun;

@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, graceMs, listenedMs, type QuorumError } from "@quorumfs/core";
+import { type CancelTimer, type Clock, ongoingGraceMs, type QuorumError } from "@quorumfs/core";
 import { FileRequest, type Load, type Node, NodeState } from "@quorumfs/proto";
 import type { BulkPeer } from "./bulk-peer.js";
 import { LateRequestDetector, WaitingList } from "./waiting-list.js";
@@ -190,7 +190,7 @@ export class Target {
   #isSilent(nowMs: number): boolean {
     // Listings are expected to be slow.
     if (this.#waiting.size === this.#waitingListings) return false;
-    if (nowMs - this.#silentSinceMs <= this.#silentAfterMs + graceMs(this.#clock)) return false;
+    if (nowMs - this.#silentSinceMs <= this.#silentAfterMs + ongoingGraceMs(this.#clock)) return false;
     this.#ejection.probe();
     return true;
   }
@@ -314,7 +314,7 @@ export class Target {
     this.#cancelSilenceCheck = this.#clock.after(delayMs, () => {
       this.#cancelSilenceCheck = undefined;
       if (this.#waiting.size === 0) return;
-      const silentMs = listenedMs(this.#clock, this.#silentSinceMs);
+      const silentMs = Math.max(0, this.#clock.nowMs() - this.#silentSinceMs - ongoingGraceMs(this.#clock));
       const hungAfterMs = this.#hungAfterMs;
       if (silentMs < hungAfterMs) return this.#checkSilenceAfter(hungAfterMs - silentMs);
       for (const request of [...this.#waiting]) request.onSilence(silentMs, hungAfterMs);

@@ -1,4 +1,4 @@
-import { type CancelTimer, type Clock, graceMs } from "@quorumfs/core";
+import { type CancelTimer, type Clock, ongoingGraceMs } from "@quorumfs/core";
 import type { WaitingRequest } from "./target.js";
 
 /**
@@ -32,6 +32,8 @@ export class WaitingList implements Iterable<WaitingRequest> {
 
 // The check interval while operations are waiting.
 const pollEveryMs = 10;
+// A process that is short of CPU checks less often, by up to this much.
+const pollDelayMsMax = 200;
 
 export interface LateRequestDetectorOptions {
   readonly clock: Clock;
@@ -55,8 +57,8 @@ export class LateRequestDetector {
 
   /** An operation has started waiting. */
   recordSent(request: WaitingRequest): void {
-    const { clock, kind, lateMs } = this.#options;
-    if (request.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs() + graceMs(clock));
+    const { kind, lateMs } = this.#options;
+    if (request.kind === kind && !this.#cancelTimer) this.#checkAfter(lateMs());
   }
 
   close(): void {
@@ -67,7 +69,8 @@ export class LateRequestDetector {
     const { clock, kind, waiting, lateMs, onLate } = this.#options;
     this.#cancelTimer = clock.after(delayMs, () => {
       this.#cancelTimer = undefined;
-      const lateSinceMs = clock.nowMs() - lateMs() - graceMs(clock);
+      const graceMs = ongoingGraceMs(clock);
+      const lateSinceMs = clock.nowMs() - lateMs() - graceMs;
       let anyWaiting = false;
       // Iterate over a copy: the callbacks may remove and add entries.
       for (const request of [...waiting]) {
@@ -76,7 +79,7 @@ export class LateRequestDetector {
         if (request.sentAtMs > lateSinceMs) break;
         onLate(request);
       }
-      if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs + graceMs(clock) / 10);
+      if (anyWaiting && !this.#cancelTimer) this.#checkAfter(pollEveryMs + Math.min(graceMs, pollDelayMsMax));
     });
   }
 }

@@ -53,17 +53,33 @@ describe("a node that is slow, not dead", () => {
     expect(cluster.operations.length).toBeLessThanOrEqual(2);
   });
 
-  it.each(["get", "put"])("a client that has just stalled sends a slow %s only once", async (verb) => {
+  it.each(["get", "put"])("a client that keeps stalling sends a slow %s only once", async (verb) => {
     const cluster = new FakeCluster();
     const fs = await open(cluster);
     const operation = (index) => (verb === "get" ? fs.get(`files/${index}`) : fs.put(`files/${index}`, "text"));
     slowNode(cluster, 0, 0);
     await perform(cluster, 100, operation);
-    cluster.clock.stalls.noteTimer(cluster.clock.nowMs() - 1550, cluster.clock.nowMs());
+    cluster.clock.keepStalling();
     cluster.react = (_node, request) => ({ afterMs: 3000, result: resultOf(request) });
     const before = cluster.operations.length;
     expect(await perform(cluster, 1, operation)).toEqual([3000]);
     expect(cluster.operations.length - before).toBe(1);
+  });
+
+  it.each([
+    ["get", 100],
+    ["put", 1000],
+  ])("a second after a single pause, a %s leaves a hung node as soon as ever", async (verb, limitMs) => {
+    const cluster = new FakeCluster();
+    const fs = await open(cluster);
+    const operation = (index) => (verb === "get" ? fs.get(`files/${index}`) : fs.put(`files/${index}`, "text"));
+    slowNode(cluster, 0, 0);
+    await perform(cluster, 100, operation);
+    cluster.clock.keepStalling()();
+    await cluster.clock.advance(1000);
+    slowNode(cluster, 1, 3_600_000);
+    expect(Math.max(...(await perform(cluster, 30, operation)))).toBeLessThan(limitMs);
+    expect(cluster.operations.length).toBeGreaterThan(130);
   });
 
   it("the losing request of a hedged read is cancelled", async () => {

@@ -19,12 +19,15 @@ const pausesMax = 32;
 /** A stall shows only if a timer falls due in it, and a command may have no other timers. */
 const stepMs = 1000;
 const skippedRoundsMax = 2;
+/** A process that is throttled or overloaded stalls many times a second. After this long without, it keeps up again. */
+const recoveredAfterMs = 1000;
 
 /** The recent stalls of one thread. Its clock reports each timer. */
 export class Stalls {
   readonly #coresOf: () => number;
   #halfLifeMs: number | undefined;
   #worst = { lengthMs: 0, endedAtMs: 0 };
+  #lastEndedAtMs = -Infinity;
   /** The parts of long stalls that do not count at all, oldest first. */
   readonly #pauses: { readonly fromMs: number; toMs: number }[] = [];
 
@@ -36,6 +39,7 @@ export class Stalls {
   noteTimer(dueMs: number, nowMs: number): void {
     const lengthMs = Math.min(nowMs - dueMs - ordinaryMs, stallMsMax);
     if (lengthMs <= 0 || Number.isNaN(lengthMs)) return;
+    this.#lastEndedAtMs = nowMs;
     // With a tenth of a core, the collections that cause the longest stalls are ten times as far apart.
     this.#halfLifeMs ??= halfLifeMs / Math.min(1, this.#coresOf());
     if (lengthMs > this.#worstMs(nowMs)) this.#worst = { lengthMs, endedAtMs: nowMs };
@@ -50,6 +54,10 @@ export class Stalls {
     let excusedMs = Math.floor(stallsPerRoundTrip * this.#worstMs(nowMs));
     for (const { fromMs, toMs } of this.#pauses) excusedMs += Math.max(0, toMs - Math.max(fromMs, sinceMs));
     return excusedMs;
+  }
+
+  isStalling(nowMs: number): boolean {
+    return nowMs - this.#lastEndedAtMs < recoveredAfterMs;
   }
 
   #worstMs(nowMs: number): number {
@@ -73,11 +81,19 @@ export function graceMs(clock: StallClock): number {
 }
 
 /**
+ * The grace while the process keeps stalling, and 0 once it keeps up. This is for decisions that cost little if they are
+ * wrong, such as to ask another node, so that a single pause does not slow them down for long.
+ */
+export function ongoingGraceMs(clock: StallClock): number {
+  return clock.stalls?.isStalling(clock.nowMs()) ? graceMs(clock) : 0;
+}
+
+/**
  * The interval of a poll or heartbeat. A process that is short of CPU would spend most of it on those, so it skips
  * as many rounds as its recent stalls take, and at most two of three. That uses up no more than a third of its grace.
  */
 export function spacedMs(clock: StallClock, intervalMs: number): number {
-  const stalledRounds = Math.floor(graceMs(clock) / stallsPerRoundTrip / intervalMs);
+  const stalledRounds = Math.floor(ongoingGraceMs(clock) / stallsPerRoundTrip / intervalMs);
   return intervalMs * (1 + Math.min(stalledRounds, skippedRoundsMax));
 }
 

@@ -91,8 +91,10 @@ test.each([
   [200, 300],
   [350, 450],
   [60_000, 450],
-])("after a stall of %d ms, heartbeats of 150 ms are %d ms apart", (lengthMs, apartMs) => {
+])("after a stall of %d ms, heartbeats of 150 ms are %d ms apart for a second", (lengthMs, apartMs) => {
   const clock = new VirtualClock({ manualTurns: true });
   stall(clock, lengthMs);
   expect(spacedMs(clock, 150)).toBe(apartMs);
+  clock.advanceSync(1000);
+  expect(spacedMs(clock, 150)).toBe(150);
 });

@@ -1,4 +1,12 @@
-import { type CancelSignal, CancelSource, type Clock, graceMs, pause, QuorumError } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  CancelSource,
+  type Clock,
+  graceMs,
+  ongoingGraceMs,
+  pause,
+  QuorumError,
+} from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
@@ -65,13 +73,13 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
       if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
       pollOthers();
       if ([...outcomes.values()].every((outcome) => outcome instanceof QuorumError)) return end();
-      await pause(clock, pollEveryMs + (found ? 0 : slowPollMs(clock)), signal);
+      await pause(clock, pollEveryMs + (found ? 0 : Math.min(graceMs(clock), pollDelayMsMax)), signal);
     }
   };
 
   options.signal.addEventListener("abort", end);
   const cancelHeadStart = clock.after(
-    likelyLeader.isRelayed ? relayHeadStartMs : headStartMs + slowPollMs(clock),
+    likelyLeader.isRelayed ? relayHeadStartMs : headStartMs + Math.min(ongoingGraceMs(clock), pollDelayMsMax),
     pollOthers,
   );
   void poll(likelyLeader.address);
@@ -85,10 +93,6 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
   throw (
     errors.find(({ code }) => code === "permission_denied") ?? noLeaderError(followers, adviceFor(rejoining), errors[0])
   );
-}
-
-function slowPollMs(clock: Clock): number {
-  return Math.min(graceMs(clock), pollDelayMsMax);
 }
 
 function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): FoundLeader | undefined {

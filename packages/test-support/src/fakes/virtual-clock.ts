@@ -80,6 +80,16 @@ export class VirtualClock implements Clock {
     this.#nowMs += ms;
   }
 
+  /** Until it is ended, the clock reports a long stall twice a second, as in a throttled process. No time is lost. */
+  keepStalling(): CancelTimer {
+    const stall = (): CancelTimer => {
+      this.stalls.noteTimer(this.#nowMs - 1550, this.#nowMs);
+      return this.after(500, () => (cancel = stall()));
+    };
+    let cancel = stall();
+    return () => cancel();
+  }
+
   /** Simulates a paused process: time passes without timers, and then all overdue ones fire at once. */
   async sleep(ms: number): Promise<void> {
     this.#nowMs += ms;
