@@ -11,7 +11,13 @@ import {
 import type { TlsContexts } from "@quorumfs/platform";
 import type { Dialer } from "./dialer.js";
 import { KeepAlive } from "./keep-alive.js";
-import { answerTimeoutMs, callsPerConnectionMax, handshakeGraceMs, resetsPerConnectionMax } from "./limits.js";
+import {
+  answerTimeoutMs,
+  callsPerConnectionMax,
+  handshakeGraceMs,
+  handshakeGraceMsMax,
+  resetsPerConnectionMax,
+} from "./limits.js";
 
 /** Speaks gRPC on one socket. Its session decides when that is pinged, and when it is given up. */
 export interface Transport {
@@ -62,6 +68,7 @@ export class Connection<Carrier extends Transport> {
   /** Includes those that only finish their streams. */
   readonly #sessions = new Set<Session<Carrier>>();
   #current: Session<Carrier> | undefined;
+  #handshakeMs = handshakeGraceMs;
   #isClosed = false;
 
   constructor(options: ConnectionOptions<Carrier>) {
@@ -74,7 +81,11 @@ export class Connection<Carrier extends Transport> {
     // A session keeps the certificate that it started with.
     if (this.#current?.takesStreams && this.#current.context === this.#options.contexts?.context) return this.#current;
     this.#current?.retire();
-    const session: Session<Carrier> = new Session(this.#options, () => this.#sessions.delete(session));
+    const wasKeptWaiting = this.#current?.wasKeptWaiting === true;
+    this.#handshakeMs = wasKeptWaiting ? Math.min(2 * this.#handshakeMs, handshakeGraceMsMax) : handshakeGraceMs;
+    const session: Session<Carrier> = new Session(this.#options, this.#handshakeMs, () =>
+      this.#sessions.delete(session),
+    );
     this.#sessions.add(session);
     return (this.#current = session);
   }
@@ -101,6 +112,8 @@ export class Connection<Carrier extends Transport> {
 export class Session<Carrier extends Transport> {
   readonly context: SecureContext | undefined;
   readonly transport: Carrier;
+  /** Whether it was given up because the server had accepted it, but did not answer in time. */
+  wasKeptWaiting = false;
   readonly #options: ConnectionOptions<Carrier>;
   #cancelConnectTimeout: CancelTimer;
   readonly #waiting = new Set<(failure: unknown) => void>();
@@ -111,7 +124,7 @@ export class Session<Carrier extends Transport> {
   #calls = 0;
   #resets = 0;
 
-  constructor(options: ConnectionOptions<Carrier>, onEnd: () => void) {
+  constructor(options: ConnectionOptions<Carrier>, handshakeMs: number, onEnd: () => void) {
     const { peer, dialer, contexts, clock, callsMax = callsPerConnectionMax } = (this.#options = options);
     this.#onEnd = onEnd;
     this.context = contexts?.context;
@@ -141,8 +154,11 @@ export class Session<Carrier extends Transport> {
     // The kernel would try for minutes, ever more rarely, and so find a healed link late.
     const giveUp = (): void => this.end(new Error("connection timed out"));
     this.#cancelConnectTimeout = afterListening(clock, answerTimeoutMs, () => {
-      if (this.transport.socket?.connecting !== false) giveUp();
-      else this.#cancelConnectTimeout = afterListening(clock, handshakeGraceMs, giveUp);
+      if (this.transport.socket?.connecting !== false) return giveUp();
+      this.#cancelConnectTimeout = afterListening(clock, handshakeMs, () => {
+        this.wasKeptWaiting = true;
+        giveUp();
+      });
     });
   }
 

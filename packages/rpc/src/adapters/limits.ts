@@ -56,6 +56,11 @@ export const pingAfterMs = 2_000;
 export const answerTimeoutMs = 3_000;
 /** Further time for a server that has accepted a connection. Starting over would only burden an overloaded one. */
 export const handshakeGraceMs = 7_000;
+/**
+ * That time doubles whenever it was too short. Node.js takes one connection from the kernel's queue in each turn of its
+ * event loop, so callers that start over could keep an overloaded server busy with connections that they have closed.
+ */
+export const handshakeGraceMsMax = 8 * handshakeGraceMs;
 /** A ping queues behind the chunks that are being sent, and a connection's window takes 67 s at 1 Mbit/s. */
 export const chunkSilenceMsMax = 75_000;
 

@@ -190,7 +190,7 @@ const rules = [
   },
   {
     name: "a server that has accepted the connection gets more than 3 s",
-    without: [{ file: "rpc/src/adapters/connection.ts", find: "clock, handshakeGraceMs,", replace: "clock, 0," }],
+    without: [{ file: "rpc/src/adapters/connection.ts", find: "clock, handshakeMs,", replace: "clock, 0," }],
     async holds({ clock, links, state, call }) {
       state.isCut = true;
       const answer = call();
@@ -200,6 +200,22 @@ const rules = [
       links[1].outer.pipe(links[1].inner).pipe(links[1].outer);
       await answer;
       return links.length === 2;
+    },
+  },
+  {
+    name: "and more with each attempt that it has not answered in time",
+    without: [{ file: "rpc/src/adapters/connection.ts", find: "2 * this.#handshakeMs", replace: "this.#handshakeMs" }],
+    async holds({ clock, links, state, call }) {
+      state.isCut = true;
+      const answer = call();
+      await turnUntil(() => links[1]?.outer.readableLength > 0);
+      await clock.advance(10_000);
+      await turnUntil(() => links[2]?.outer.readableLength > 0);
+      state.isCut = false;
+      await clock.advance(16_000);
+      links[2].outer.pipe(links[2].inner).pipe(links[2].outer);
+      await answer;
+      return links.length === 3;
     },
   },
   {
