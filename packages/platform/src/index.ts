@@ -36,6 +36,7 @@ export {
 export { type OpenFile, quickFs } from "./adapters/quick-fs.js";
 export { NameGuard } from "./adapters/name-guard.js";
 export {
+  acceptWaiting,
   compactHeap,
   deviceSocket,
   garbageCollector,

@@ -12,7 +12,7 @@
  */
 import type * as Ffi from "node:ffi";
 import { existsSync, readdirSync } from "node:fs";
-import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
+import { type OnReadOpts, type Server, Socket, type SocketConstructorOpts } from "node:net";
 import { bulkPieceBytesMax, noop } from "@quorumfs/core";
 import { markReturned } from "./returned-bytes.js";
 
@@ -85,7 +85,20 @@ export function waitForWrite(fd: number): void {
   linuxLibc()?.fremovexattr(fd, "no-such-namespace.quorumfs");
 }
 
+/**
+ * Takes a connection that waits in a server's queue. Node.js itself takes only one in each turn of the event loop. The
+ * server neither counts the socket, nor applies its options to it.
+ *
+ * @returns undefined if there is none, and on other systems than Linux
+ */
+export function acceptWaiting(server: Server): Socket | undefined {
+  const [nonBlocking, closeOnExec] = [0x800, 0x80000];
+  const fd = linuxLibc()?.accept4(descriptorOf(server), null, null, nonBlocking | closeOnExec) ?? -1;
+  return fd < 0 ? undefined : new Socket({ fd, readable: true, writable: true });
+}
+
 interface Libc {
+  readonly accept4: (fd: number, address: null, length: null, flags: number) => number;
   readonly fcntl: (fd: number, command: number, argument: number) => number;
   readonly fremovexattr: (fd: number, name: string) => number;
 }
@@ -96,6 +109,7 @@ let libc: { readonly functions: Libc } | undefined;
 function linuxLibc(): Libc | undefined {
   if (process.platform !== "linux") return undefined;
   libc ??= loadFfi()?.dlopen(null, {
+    accept4: { arguments: ["i32", "pointer", "pointer", "i32"], return: "i32" },
     fcntl: { arguments: ["i32", "i32", "i32"], return: "i32" },
     fremovexattr: { arguments: ["i32", "string"], return: "i32" },
   });
@@ -156,7 +170,7 @@ export function lendingReads(): { readonly onread: OnReadOpts } {
 }
 
 /** The number of a socket's file descriptor. Negative if the socket is closed, and on Windows. */
-export function descriptorOf(socket: Socket): number {
+export function descriptorOf(socket: Socket | Server): number {
   const handle = Reflect.get(socket, "_handle") as { readonly fd?: number } | null;
   return handle?.fd ?? -1;
 }

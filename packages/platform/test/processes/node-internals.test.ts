@@ -43,6 +43,14 @@ function testInternalsOf(node: string): void {
     expect(printedBy(body)).toBe(true);
   });
 
+  testOnLinux("a connection can be taken from a server's queue", () => {
+    const body = `
+      const server = net.createServer(() => print([1, 2].map(() => internals.acceptWaiting(server)?.remoteAddress)));
+      server.listen(0, "127.0.0.1", () => [1, 2].map(() => net.connect(server.address().port, "127.0.0.1")));
+    `;
+    expect(printedBy(body)).toEqual(["127.0.0.1", null]);
+  });
+
   test("responses that share a read buffer stay apart, and wait for slow readers, also on reused sockets", () => {
     const body = `
       const [http, contentOf] = [process.getBuiltinModule("http"), (path) => Buffer.alloc(2 ** 23, path)];

@@ -2,7 +2,8 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { addressOf, type Listener, type ListenOptions, type Log, noop, type TlsSource } from "@quorumfs/core";
-import { type LocalSockets, onFirstByte, shareConnections, TlsPort } from "@quorumfs/platform";
+import { type LocalSockets, onFirstByte, shareConnections, systemClock, TlsPort } from "@quorumfs/platform";
+import { drainWhileStalling } from "./accept-queue.js";
 import { bindError } from "./bind-error.js";
 import { BulkServer } from "./bulk/bulk-server.js";
 import { bulkProtocol } from "./bulk/bulk-stream.js";
@@ -132,6 +133,7 @@ class Acceptor {
       });
     });
     shareConnections(this.#net, connectionsMax);
+    drainWhileStalling(this.#net, systemClock());
   }
 
   listen({ host, port }: ListenOptions): Promise<string> {

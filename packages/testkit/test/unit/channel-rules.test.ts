@@ -207,14 +207,14 @@ const rules = [
     without: [{ file: "rpc/src/adapters/connection.ts", find: "2 * this.#handshakeMs", replace: "this.#handshakeMs" }],
     async holds({ clock, links, state, call }) {
       state.isCut = true;
-      const answer = call();
+      let isAnswered = false;
+      call().then(() => (isAnswered = true), noop);
       await turnUntil(() => links[1]?.outer.readableLength > 0);
       await clock.advance(10_000);
       await turnUntil(() => links[2]?.outer.readableLength > 0);
-      state.isCut = false;
       await clock.advance(16_000);
       links[2].outer.pipe(links[2].inner).pipe(links[2].outer);
-      await answer;
+      await turnUntil(() => isAnswered || links.length > 3);
       return links.length === 3;
     },
   },
