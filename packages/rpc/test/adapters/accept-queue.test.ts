@@ -13,7 +13,7 @@ testOnLinux("a server that stalls takes eight waiting connections in a turn, and
   let taken = 0;
   await using server = createServer((socket) => {
     if (++taken === 1) setImmediate(() => void (perTurn.push(taken), (taken = 0)));
-    socket.once("data", (name) => socket.end(`${name} at ${socket.remoteAddress}`));
+    socket.once("data", (name) => socket.end(`${name.toString()} at ${socket.remoteAddress}`));
   });
   drainWhileStalling(server, clock);
   await once(server.listen(0, "127.0.0.1"), "listening");
