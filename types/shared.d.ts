@@ -558,6 +558,7 @@ declare class Stalls {
   noteTimer(dueMs: number, nowMs: number): void;
   /** How much of the time from `sinceMs` to `nowMs` is left out, including the extra time for the next answer. */
   excusedMs(sinceMs: number, nowMs: number): number;
+  isStalling(nowMs: number): boolean;
 }
 /** Cancels a timer; calling it again, or after the timer fired, does nothing. */
 type CancelTimer = () => void;
