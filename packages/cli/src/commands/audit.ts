@@ -85,7 +85,8 @@ const show = command({
     // The entries need no SuperNode, and only that knows of departed nodes.
     const findingGap = cluster.audit.gap(query);
     findingGap.catch(noop);
-    const rows = printer.rows<AuditEntry>({ line: (entry) => entryLine(entry, cluster.layout.knownNodes()) });
+    const known = cluster.layout.knownNodes();
+    const rows = printer.rows<AuditEntry>({ line: (entry) => entryLine(entry, known) });
     let failure: QuorumError | undefined;
     let count = 0;
     try {
