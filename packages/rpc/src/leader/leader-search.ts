@@ -9,7 +9,7 @@ import {
 } from "@quorumfs/core";
 import type { FindLeaderResponse } from "@quorumfs/proto";
 
-/** How long only the likely leader is asked. If it hangs, it delays the search by no more than this. */
+/** How long only the likely leader is asked, and so how long it can delay the search. A process that stalls adds to it. */
 const headStartMs = 100;
 /** Leaving a relay ends the calls that go through it, so a slow answer is no reason yet. */
 const relayHeadStartMs = 1000;

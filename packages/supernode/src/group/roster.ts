@@ -1,16 +1,16 @@
 /** The leader's management of the group: it lets SuperNodes in, removes them, and reports which of them are up. */
 import {
+  alignedMs,
   CancelScope,
   type Clock,
   type EventKind,
+  graceMsMax,
+  listenedMs,
   type Log,
   pause,
   QuorumError,
   type Random,
   type Semaphore,
-  alignedMs,
-  graceMsMax,
-  listenedMs,
 } from "@quorumfs/core";
 import type { ChangeSuperNodesRequest, Group, SuperNodeStatus } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
