@@ -64,9 +64,13 @@ export class OperationRun<Outcome> {
   /** The local replica's reply, so that the others can omit an identical value. */
   #localReply: ReplicaState | undefined;
   #cancelTimer: CancelTimer | undefined;
+  #attemptStartMs: number;
+  /** Whether a replica has refused the current attempt for a higher ballot. */
+  #isOvertaken = false;
 
   constructor(options: RunOptions<Outcome>) {
     this.#options = options;
+    this.#attemptStartMs = options.clock.nowMs();
   }
 
   start(): void {
@@ -233,6 +237,7 @@ export class OperationRun<Outcome> {
       return;
     }
     if (reply.kind === "corrupt") this.damagedNode = node;
+    if (reply.kind === "nack") this.#isOvertaken = true;
     if (reply.kind === "state") {
       if (!contentMatches(reply)) {
         links.reportDamage(node, target);
@@ -245,9 +250,8 @@ export class OperationRun<Outcome> {
   }
 
   #setTimer(effect: Extract<Effects<Outcome>[number], { kind: "timer" }>): void {
-    const { clock, pauses, machine, counts, tracer } = this.#options;
-    if (effect.purpose === "backoff") counts.backedOff += 1;
-    const delayMs = effect.purpose === "patience" ? pauses.patienceMs : pauses.backOffMs(effect.attempt);
+    const { clock, pauses, machine, tracer } = this.#options;
+    const delayMs = effect.purpose === "patience" ? pauses.patienceMs : this.#backOff(effect.attempt);
     // A state machine has one timer at a time, so a new one replaces the old.
     this.#cancelTimer?.();
     this.#cancelTimer = clock.after(delayMs, () => {
@@ -258,6 +262,17 @@ export class OperationRun<Outcome> {
       );
       this.#perform(machine.onTimer(effect.timer));
     });
+  }
+
+  /** Ends an attempt. @returns the pause before the next one */
+  #backOff(attempt: number): number {
+    const { clock, pauses, counts } = this.#options;
+    const nowMs = clock.nowMs();
+    const delayMs = pauses.backOffMs(attempt, this.#isOvertaken ? nowMs - this.#attemptStartMs : 0);
+    counts.backedOff += 1;
+    this.#attemptStartMs = nowMs + delayMs;
+    this.#isOvertaken = false;
+    return delayMs;
   }
 
   #end(): void {

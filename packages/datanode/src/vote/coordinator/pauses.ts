@@ -12,6 +12,9 @@ const hedgeMaxMs = 100;
 // doublings.
 const backOffFirstMs = 3;
 const backOffMaxMs = 200;
+// On overloaded machines or a slow network, an attempt takes longer than that, and the winner needs as long to finish.
+const backOffAttempts = 3;
+const slowBackOffMaxMs = 5000;
 // Weight of a new sample in the running mean.
 const smoothing = 0.2;
 
@@ -48,9 +51,13 @@ export class Pauses {
     return Math.min(hedgeMaxMs, Math.max(hedgeMinMs, p95Ms));
   }
 
-  /** @param attempt the number of the attempt, starting at 1 */
-  backOffMs(attempt: number): number {
-    const longestMs = Math.min(backOffMaxMs, Math.max(backOffFirstMs, this.#meanMs) * 2 ** attempt);
-    return 1 + this.#random.fraction() * longestMs;
+  /**
+   * @param attempt the number of the attempt, starting at 1
+   * @param lostMs how long the attempt took, if another coordinator has overtaken it
+   */
+  backOffMs(attempt: number, lostMs = 0): number {
+    const usualMs = Math.min(backOffMaxMs, Math.max(backOffFirstMs, this.#meanMs) * 2 ** attempt);
+    const slowMs = Math.min(slowBackOffMaxMs, lostMs * Math.min(attempt, backOffAttempts));
+    return 1 + this.#random.fraction() * Math.max(usualMs, slowMs);
   }
 }

@@ -174,6 +174,12 @@ describe("waits for slow replicas", () => {
     expect([1, 30, 1000, Infinity].map((p95Ms) => pauses.hedgeMs(p95Ms))).toEqual([5, 30, 100, 100]);
   });
 
+  it("the back-off after a slow attempt grows to three times its length, or 5 s", () => {
+    const pauses = new Pauses({ fraction: () => 1 });
+    expect([1, 2, 3, 4].map((attempt) => pauses.backOffMs(attempt, 1000))).toEqual([1001, 2001, 3001, 3001]);
+    expect(pauses.backOffMs(1, 60_000)).toBe(5001);
+  });
+
   it("the back-off is random, and grows with each attempt", () => {
     const pauses = new Pauses(new CountingRandom());
     for (let attempt = 1; attempt <= 10; attempt += 1) {
