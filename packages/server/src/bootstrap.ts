@@ -9,15 +9,21 @@ import type { MinioSettings } from "./minio/settings.js";
 
 const keyName = "default";
 
-/**
- * Creates the buckets and the key if they are missing, and updates the key's secret unless the key was revoked. If
- * several machines do this at once, all but one fail, and succeed on retry.
- */
-export async function createKeyAndBuckets(
-  cluster: QuorumFs,
-  { firstKey, buckets, minio }: ServerConfig,
-  log: Log,
-): Promise<void> {
+/** Creates the buckets and the key if they are missing, and updates the key's secret unless the key was revoked. */
+export async function createKeyAndBuckets(cluster: QuorumFs, config: ServerConfig, log: Log): Promise<void> {
+  // If several machines create the same thing at once, all but one are refused. Only a refusal that recurs is a fault.
+  for (const refusals = new Set<string>(); ;) {
+    try {
+      return await createMissing(cluster, config, log);
+    } catch (thrown) {
+      const { code, message } = QuorumError.from(thrown);
+      if (code !== "precondition_failed" || refusals.has(message)) throw thrown;
+      refusals.add(message);
+    }
+  }
+}
+
+async function createMissing(cluster: QuorumFs, { firstKey, buckets, minio }: ServerConfig, log: Log): Promise<void> {
   if (minio) await applyMinioSettings(cluster, minio, log);
   const existingBuckets = new Set((await cluster.buckets.list({ internal: true })).map(({ name }) => name));
   for (const name of new Set(buckets)) if (!existingBuckets.has(name)) await cluster.buckets.create(name);
