@@ -4,7 +4,7 @@ import { command } from "../command.js";
 import type { Context } from "../context.js";
 import { allOption } from "../options/shared-options.js";
 import { splitRemote } from "../transfer/remote-files.js";
-import type { KnownNodes } from "../output/node-name.js";
+import { type KnownNodes, nodeName } from "../output/node-name.js";
 import { nodesText, printable, shellQuote } from "../output/wording.js";
 
 export const state = command({
@@ -55,7 +55,8 @@ export const state = command({
     const startAfter = after === undefined ? {} : { after };
     const totalsQuery = cluster.state({ ...filter, ...startAfter, totalsOnly: true, signal: context.signal });
     const totals = await withProgress(context, totalsQuery, () => totalsQuery.totals());
-    const text = totalsText(totals, cluster.layout.knownNodes());
+    const known = cluster.layout.knownNodes();
+    const text = totalsText(totals, known);
     if (values.totals) return await context.printer.one({ totals }, text);
 
     const query = cluster.state({
@@ -65,7 +66,7 @@ export const state = command({
       signal: context.signal,
     });
     const rows = context.printer.rows<FileState>({
-      line: lineOf,
+      line: (file) => lineOf(file, known),
       under: "files",
       first: { value: { totals }, text: `${text}\n` },
     });
@@ -118,8 +119,8 @@ async function withProgress<T>(context: Context, query: StateQuery, run: () => P
   }
 }
 
-function lineOf({ name, version, size, holders, behind }: FileState): string {
-  const behindText = behind.length === 0 ? "" : `  behind or damaged: ${nodesText(behind)}`;
+function lineOf({ name, version, size, holders, behind }: FileState, known: KnownNodes): string {
+  const behindText = behind.length === 0 ? "" : `  behind or damaged: ${nodeName(known, ...behind)}`;
   return `${formatBytes(size).padStart(10)}  ${`version ${version}`.padEnd(18)}  on ${nodesText(holders)}${behindText}  ${printable(name)}`;
 }
 

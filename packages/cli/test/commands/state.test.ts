@@ -171,7 +171,7 @@ describe("output", () => {
       "2 files, 1.0 MiB, all fully replicated",
       "",
       "       5 B  version 1           on 1, 2, 3  files/logs/1",
-      "     1 MiB  version 12          on 1, 2  behind or damaged: 3  files/logs/2",
+      "     1 MiB  version 12          on 1, 2  behind or damaged: node 3 on node3  files/logs/2",
       "",
     ]);
   });

@@ -11,6 +11,7 @@ import { unlessHidden } from "../ui/hidden-note.js";
 import { displayName } from "../ui/display-name.js";
 import { untracked } from "../ui/scope.js";
 import { loadable } from "../ui/loadable.js";
+import { onMachine } from "../ui/on-machine.js";
 import { segmented } from "../ui/segmented.js";
 import { severityTone, toneIcon } from "../ui/state.js";
 import { toast } from "../ui/toast.js";
@@ -156,7 +157,7 @@ function eventRow({ atMs, kind: name, severity: level, node, message, fields }: 
         "p",
         { class: "break" },
         displayName(message),
-        node !== null && h("span", { class: "tag event-node" }, `node ${node}`),
+        node !== null && h("span", { class: "tag event-node" }, `node ${node}${onMachine(node)}`),
       ),
       details.length > 0 &&
         h("p", { class: "small muted break" }, details.map(([field, value]) => `${field} ${value}`).join(" · ")),

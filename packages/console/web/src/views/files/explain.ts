@@ -9,6 +9,7 @@ import { formatBytes, formatCount, formatMs, noValue, plural } from "../../ui/fo
 import { checkbox } from "../../ui/checkbox.js";
 import { type Child, h } from "../../ui/h.js";
 import { loadable } from "../../ui/loadable.js";
+import { onMachine } from "../../ui/on-machine.js";
 import { onCleanup, type Signal, untracked } from "../../ui/scope.js";
 import { stateBadge, type StateStyle } from "../../ui/state.js";
 
@@ -165,7 +166,7 @@ function quorumText({
   return (
     `N ${replicas}, R ${readQuorum}, W ${writeQuorum} ${where}; ` +
     `${plural(promiseQuorum, "promise")} for a contended write. ` +
-    `Partition ${partition}, layout ${layout}; asked through node ${coordinator}.`
+    `Partition ${partition}, layout ${layout}; asked through node ${coordinator}${onMachine(coordinator)}.`
   );
 }
 

@@ -7,6 +7,7 @@ import { cluster, layout } from "../../store.js";
 import { each, slot } from "../../ui/dynamic.js";
 import { plural } from "../../ui/format.js";
 import { h } from "../../ui/h.js";
+import { onMachine } from "../../ui/on-machine.js";
 import { untracked } from "../../ui/scope.js";
 import { segmented } from "../../ui/segmented.js";
 import { nodeStateStyle, toneIcon, stateBadge } from "../../ui/state.js";
@@ -163,7 +164,7 @@ function holderTag(id: number, note: string | undefined): HTMLElement {
     "span",
     { class: "tag" },
     node && toneIcon(nodeStateStyle(node.state).tone),
-    `node ${id}${node && node.zone !== "" ? ` · ${node.zone}` : ""}`,
+    `node ${id}${onMachine(id)}${node && node.zone !== "" ? ` · ${node.zone}` : ""}`,
     node && node.state !== "up" && ` · ${node.state}`,
     note !== undefined && ` · ${note}`,
   );

@@ -55,7 +55,9 @@ function jobList(view: JobsView, only: readonly number[] | undefined): HTMLEleme
   const jobs =
     only === undefined
       ? view.jobs
-      : nodes.flatMap(({ node, jobs: own }) => own.map((job) => ({ ...job, name: `${job.name} on DataNode ${node}` })));
+      : nodes.flatMap(({ node, jobs: own }) =>
+          own.map((job) => ({ ...job, name: `${job.name}, DataNode ${node}${onMachine(node)}` })),
+        );
   const items = jobs.filter(({ state, lastError }) => state !== "idle" || lastError).map(jobItem);
   const silent = nodes.filter(({ state }) => state === "failed").map(({ node }) => `${node}${onMachine(node)}`);
   const title = h("strong", {}, `${silent.length === 1 ? "DataNode" : "DataNodes"} ${formatList(silent)}`);
