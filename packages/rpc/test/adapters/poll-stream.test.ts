@@ -1,7 +1,13 @@
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
 import { type CallContext, type Channel, type Listener, QuorumError, silentLog, unaryRoute } from "@quorumfs/core";
-import { ControlServiceService, type FindLeaderResponse, MaintenanceServiceService } from "@quorumfs/proto";
+import {
+  AdminServiceService,
+  ControlServiceService,
+  type FindLeaderResponse,
+  MaintenanceServiceService,
+  ReplicaServiceService,
+} from "@quorumfs/proto";
 import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { ordinaryPolls, streamedMethod } from "../../src/adapters/direct-call.js";
 import { grpcNetwork } from "../../src/index.js";
@@ -52,6 +58,21 @@ test("further polls share the headers of one stream", async () => {
   for (let count = 0; count < 20; count++) await poll();
   expect(new Set(calls.map(({ identity }) => identity)).size).toBe(1);
 });
+
+test.each([ReplicaServiceService.witness, AdminServiceService.getBucket])(
+  "$path keeps a stream too",
+  async (method) => {
+    const route = unaryRoute(method, async (_request, call) => {
+      calls.push(call);
+      return method.responseDeserialize(Buffer.alloc(0));
+    });
+    opened.push((listener = await network.listen({ host: "127.0.0.1", port: 0, routes: [route] })));
+    connect();
+    do await channel.unary(method, method.requestDeserialize(Buffer.alloc(0)), {});
+    while (!calls.at(-1).streamEnded);
+    expect(calls.at(-1).streamEnded.aborted).toBe(false);
+  },
+);
 
 test("the server learns between two polls that their caller has gone", async () => {
   const { streamEnded } = calls.at(-1);
