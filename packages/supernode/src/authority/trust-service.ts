@@ -183,8 +183,11 @@ class TrustService {
   }
 
   async proveAuthority(request: ProveAuthorityRequest, call: CallContext): Promise<ProveAuthorityResponse> {
-    const { clusterId, keys, clock } = this.#options;
+    const { clusterId, keys, storedKeys, clock } = this.#options;
     const { fingerprint } = this.#authority();
+    // A new SuperNode listens before it has stored the operator's key.
+    if (storedKeys.list().length === 0)
+      throw new QuorumError({ code: "unavailable", message: "the SuperNode is still founding its cluster" });
     return answerProof(request, {
       find: (accessKey) => keys.find(accessKey) ?? keys.findSession(accessKey, request.sessionToken),
       admit: (credential) => requireReach(credential, originsOf(call)),
