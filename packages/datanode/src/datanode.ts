@@ -324,6 +324,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     fileAudit.close();
     await audit?.close();
     await heads?.close();
+    content.versions.close();
     await cluster.close();
     await backgroundEnded;
     sources = undefined;

@@ -38,7 +38,7 @@ export interface ContentOptions {
 
 export type Content = Readonly<ReturnType<typeof createContent>>;
 
-/** The caller drains `notices`. */
+/** The caller drains `notices`, and closes `versions`. */
 export function createContent(options: ContentOptions) {
   const { chunks, owedFiles, store, clock, random, log } = options;
   const { peers, buckets, refresh, follow } = options.cluster;

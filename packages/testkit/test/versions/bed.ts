@@ -13,6 +13,7 @@ import {
   silentLog,
   zeroBallot,
 } from "@quorumfs/core";
+import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { NeededChunks, VersionedChanges, VersionHistory } from "@quorumfs/test-support/datanode-internals";
 
 type Round = `${"read" | "list" | "update"} ${"head" | "entry"}`;
@@ -20,7 +21,6 @@ type Round = `${"read" | "list" | "update"} ${"head" | "entry"}`;
 const bucket = { id: 1, name: "bucket", versioning: "enabled" };
 const file = { bucket, path: "file", deadlineMs: Infinity };
 const signal = new CancelSource();
-const clock = { nowMs: () => 0, wallMs: () => 0 };
 const largeBytes = 2 ** 20;
 
 /**
@@ -95,6 +95,8 @@ export class Registers {
 export class Node {
   /** Rounds of this kind fail. */
   failingRound: Round | undefined;
+  readonly rounds: Round[] = [];
+  readonly clock = new VirtualClock({ wallMs: 0 });
   #hold: { readonly round: Round; readonly until: Promise<void> } | undefined;
   readonly #history: VersionHistory;
   readonly #changes: VersionedChanges;
@@ -114,7 +116,7 @@ export class Node {
     };
     const lister = { list: this.#fakeRound("list", (request) => registers.list(request)) };
     const history = (this.#history = new VersionHistory({ coordinator, lister }));
-    const sharedDeps = { coordinator, history, clock, log: silentLog, onChunksRemoved: () => undefined };
+    const sharedDeps = { coordinator, history, clock: this.clock, log: silentLog, onChunksRemoved: () => undefined };
     this.#changes = new VersionedChanges({
       keyFence: { guard: (_, vote) => vote() },
       isAtRisk: () => false,
@@ -158,6 +160,10 @@ export class Node {
     return versions.map(({ value }) => `${textOf(value.etag)} ${value.attributes.get("label") ?? ""}`.trim());
   }
 
+  close(): void {
+    this.#changes.close();
+  }
+
   /** The versions whose chunks a sweep would keep. */
   async sweep(): Promise<readonly string[]> {
     const { ranges } = await this.#chunks.read(file, signal);
@@ -185,6 +191,7 @@ export class Node {
   #fakeRound(verb: "read" | "list" | "update", perform) {
     const run = async (request) => {
       const round = `${verb} ${isTwinBucketId(request.bucket.id) ? "entry" : "head"}`;
+      this.rounds.push(round);
       const hold = this.#hold;
       if (hold?.round === round) {
         this.#hold = undefined;

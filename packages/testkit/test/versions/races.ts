@@ -114,6 +114,7 @@ async function lateCopyOfPurged({ registers, slow, other }: Bed, { isCollected }
   const purged = await other.put("purged");
   const resume = await slow.pauseBefore("update entry", () => slow.put("second"));
   await other.purge(purged);
+  await other.clock.advance(1000);
   if (isCollected) registers.collectTombstones();
   await resume();
   deepStrictEqual(await other.versions(), ["second", "first"]);

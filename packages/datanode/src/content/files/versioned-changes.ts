@@ -63,6 +63,7 @@ import {
 } from "../../vote/coordinator/operations.js";
 import { errorOfOutcome, deleteMarkerError, refusedVoteError } from "../../vote/coordinator/outcome-errors.js";
 import { asPromise, startCancellable } from "./current-file.js";
+import { DeferredClears } from "./deferred-clears.js";
 import { checkVersioningIsKnown, entryOf, type VersionHistory } from "./history.js";
 import type { KeyFence } from "./key-fence.js";
 
@@ -114,6 +115,7 @@ interface RunningChange extends ChangeRequest {
 const waitingPerFileMax = 64;
 const attemptsMax = 6;
 const backOffMs = 4;
+const clearTimeoutMs = 5000;
 const dayMs = 86_400_000;
 
 // Options for the Swedish locale, which formats dates as ISO 8601 does.
@@ -130,9 +132,15 @@ export class VersionedChanges {
   readonly #options: VersionedChangesOptions;
   /** Serializes changes per file: concurrent ones would only force each other to restart. */
   readonly #queues = new KeyedQueue(waitingPerFileMax);
+  readonly #clears: DeferredClears;
 
   constructor(options: VersionedChangesOptions) {
     this.#options = options;
+    this.#clears = new DeferredClears(options.clock);
+  }
+
+  close(): void {
+    this.#clears.close();
   }
 
   /** Works like {@link Coordinator.mutate}. A put creates a new version, and a delete creates a delete marker. */
@@ -315,7 +323,9 @@ export class VersionedChanges {
     }
     if (outcome.kind === "condition_failed") throw refusalError(run, plan.refusal, outcome);
     const { value, version, replaced, acknowledged, place } = outcome;
-    await this.#bestEffort(run, () => this.#finish(run, value, signal));
+    this.#clears.drop(nameOf(bucket.id, path));
+    const mayPurgeMore = run.change.kind === "purge" && blockOf(value).id !== 0;
+    await this.#bestEffort(run, () => (mayPurgeMore ? this.#finishSoon(run, value) : this.#finish(run, value, signal)));
     // After an earlier attempt, the file may have changed again, or have lost its block with its last version.
     const { id, chunksRemovedAt = 0 } = blockOf(value);
     if (chunksRemovedAt >= version || (id === 0 && !replaced)) onChunksRemoved({ bucket: bucket.id, path });
@@ -391,12 +401,24 @@ export class VersionedChanges {
     if (await this.#completePending(file, head, signal)) await this.#update(file, clearPending(head), { signal });
   }
 
+  /** Like {@link #finish}, but clears the change later. */
+  async #finishSoon(run: RunningChange, head: Value): Promise<void> {
+    const { pending, revision } = blockOf(head);
+    if (!pending || !(await this.#completePending(run, head, run.signal))) return;
+    const { bucket, path } = run;
+    const { epochs, clock } = this.#options;
+    this.#clears.add(nameOf(bucket.id, path), revision, (signal) => {
+      const file = { bucket: epochs.current(bucket), path, deadlineMs: clock.nowMs() + clearTimeoutMs };
+      return this.completePendingChange(file, signal);
+    });
+  }
+
   /** @returns false if the head has changed meanwhile */
   async #completePending(file: FileRequest, head: Value, signal: CancelSignal): Promise<boolean> {
     const { history, clock } = this.#options;
     const block = blockOf(head);
     const { pending, revision } = block;
-    if (!pending) return true;
+    if (!pending || this.#clears.has(nameOf(file.bucket.id, file.path), revision)) return true;
     if (pending.kind === "remove") {
       const removal = entryRemoval(Math.trunc(clock.wallMs()));
       await this.#update(entryOf(file, pending.id), removal, { seenVersion: revision, signal });
