@@ -4,11 +4,13 @@ import { countText, deadHosts, hostsOf, listensOn } from "@quorumfs/core";
 
 interface Process {
   readonly address: string;
+  readonly machine?: string | undefined;
   readonly state: "up" | "suspect" | "down";
 }
 
 export interface DeadMachine<Node, SuperNode, Gateway> {
-  readonly host: string;
+  /** The machine's own name if it has one, otherwise its address. */
+  readonly name: string;
   /** None of them is up, but they may not all count as down yet. */
   readonly nodes: readonly Node[];
   readonly superNodes: readonly SuperNode[];
@@ -34,7 +36,8 @@ export function deadMachines<Node extends Process, SuperNode extends Process, Ga
     const parts = Object.entries({ DataNode: nodes, SuperNode: superNodes, "S3 gateway": gateways })
       .filter(([, { length }]) => length > 0)
       .map(([name, { length }]) => `its ${length === 1 ? name : countText(length, name)}`);
-    return { host, nodes, superNodes, gateways, partsText: `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` };
+    const name = nodes[0]?.machine ?? host;
+    return { name, nodes, superNodes, gateways, partsText: `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` };
   });
 }
 

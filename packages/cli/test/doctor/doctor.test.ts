@@ -208,6 +208,13 @@ describe("doctor: checks", () => {
     ]);
   });
 
+  it("calls a dead machine by its name", () => {
+    const nodes = [nodeOf(1, { machine: "attic", state: "down" }), ...others];
+    const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));
+    const messages = examine(factsOf({ nodes, facts: { superNodes } })).map(({ message }) => message);
+    expect(messages).toContainEqual(expect.stringMatching(/^machine attic has been down/));
+  });
+
   it("reports a dead machine once, with its DataNodes and its SuperNode", () => {
     const nodes = [nodeOf(1, { state: "down" }), ...others, nodeOf(4, { address: "n1:7002", state: "down" })];
     const superNodes = [1, 2, 3].map((id) => ({ address: `n${id}:7000`, state: id === 1 ? "down" : "up" }));

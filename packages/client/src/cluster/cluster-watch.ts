@@ -212,7 +212,8 @@ export class ClusterWatch {
     if (!this.#cachedCluster || this.#view || this.#abort.signal.aborted) return;
     this.#isViewFromCache = true;
     const { clusterId, revision } = this.#cachedCluster;
-    this.#options.log.warn("cluster.cached", { clusterId, revision, error: this.#lastError?.message });
+    const error = this.#lastError?.message ?? "no SuperNode has answered yet";
+    this.#options.log.warn("cluster.cached", { clusterId, revision, error });
     this.#install(new ClusterView(this.#cachedCluster));
   }
 

@@ -56,13 +56,13 @@ function processProblems(facts: {
   const { status, machines, services } = facts;
   const dead = deadMachines({ nodes: status.nodes.filter(({ role, wait }) => role !== "lost" && !wait), ...services });
   const deadIds = new Set(dead.flatMap(({ nodes }) => nodes.map(({ id }) => id)));
-  const ofDead = dead.map(({ host, nodes, superNodes, partsText }): Condition => {
+  const ofDead = dead.map(({ name, nodes, superNodes, partsText }): Condition => {
     const isDown = nodes.every(({ state }) => state === "down");
     const isAtRisk = isBareMajority(services) && superNodes.some(({ role }) => role === "voter");
     const risk = isAtRisk ? " The cluster cannot afford to lose another SuperNode." : "";
     return {
       level: isDown ? "error" : "warning",
-      text: `Machine ${host} ${isDown ? "is down" : "does not answer"}, with ${partsText}.${risk}`,
+      text: `Machine ${name} ${isDown ? "is down" : "does not answer"}, with ${partsText}.${risk}`,
       node: Math.min(...nodes.map(({ id }) => id)),
     };
   });

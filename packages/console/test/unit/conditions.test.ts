@@ -26,7 +26,7 @@ function messages(down: RegExp, condition: string, authorityExpiresAt?: Date): r
 
 test("a dead machine is one message, and the SuperNode's other notes stay", () => {
   const dead =
-    "Machine n2.lan is down, with its 2 DataNodes, its SuperNode and its S3 gateway. " +
+    "Machine n2 is down, with its 2 DataNodes, its SuperNode and its S3 gateway. " +
     "The cluster cannot afford to lose another SuperNode.";
   expect(messages(/^n2/, "ready, but DataNodes 3, 4 are down")).toEqual([dead]);
   expect(messages(/^n2/, "ready, but DataNodes 3, 4 are down; one note; another")).toEqual([

@@ -106,7 +106,7 @@ export function checkNodes(facts: Facts): readonly CheckResult[] {
         const machine = machines.find(({ nodes }) => nodes.includes(node));
         if (machine && machine.nodes[0] !== node) return [];
         const message = machine
-          ? `machine ${machine.host} has been down ${since}, with ${machine.partsText}`
+          ? `machine ${machine.name} has been down ${since}, with ${machine.partsText}`
           : `${nodeName(node)} has been down ${since}`;
         const why = node.fault === undefined ? "" : `: ${node.fault}`;
         const advice = downAdvice(node, machine?.nodes, facts);
