@@ -100,7 +100,7 @@ export class RangeReader {
     if (!Number.isInteger(limit) || limit < 1 || limit > rangeLimitMax) {
       throw invalidArgument(`limit must be from 1 to ${rangeLimitMax}, got ${limit}`);
     }
-    const rows = new RangeRows({ bucket, limit, committedOf: (path) => this.#committedOf(bucket, path) });
+    const rows = new RangeRows({ bucket, committedOf: (path) => this.#committedOf(bucket, path) });
     const checksGaps = (this.#options.lost?.all.length ?? 0) > 0 && request.skipsLost !== true;
     const draft: PageDraft = {
       bucket,

@@ -26,18 +26,13 @@ const lengthBytes = 2;
 const damagedFlag = 1;
 /** Set on the first live file of a common prefix: the later paths with that prefix are not in the page. */
 const restSkippedFlag = 2;
-/**
- * Room for about fifty rows. A page that needs more usually fills up, so the buffer then grows straight to full size.
- */
+/** Room for about fifty rows. */
 const initialBytes = 8 * 1024;
-const headroom = 1.25;
-/** Limits each growth step, since a page of large rows ends long before its row limit. */
-const growthBytesMax = 512 * 1024;
+/** Most folders fill a small part of a page. V8 counts unused room too, and answers it with full collections. */
+const growthFactor = 3;
 
 export interface RangeRowsOptions {
   readonly bucket: BucketId;
-  /** How many rows a full page has. */
-  readonly limit: number;
   /** The highest ballot that is known to be chosen for a file. */
   readonly committedOf: (path: string) => Ballot;
 }
@@ -163,8 +158,7 @@ export class RangeRows {
 
   #ensureCapacity(length: number): Buffer {
     if (length <= this.#bytes.length) return this.#bytes;
-    const fullPageBytes = length * Math.max(1, this.#options.limit / (this.count + 1)) * headroom;
-    const larger = Buffer.allocUnsafe(Math.ceil(Math.min(fullPageBytes, length + growthBytesMax)));
+    const larger = Buffer.allocUnsafe(length * growthFactor);
     this.#bytes.copy(larger);
     return (this.#bytes = larger);
   }
