@@ -6,6 +6,7 @@ import {
   sameBallot,
   noop,
   QuorumError,
+  type Table,
   type TableWrite,
   twinBucketId,
   withContent,
@@ -14,7 +15,7 @@ import { asBuffer } from "@quorumfs/platform";
 import { SealedTable } from "@quorumfs/storage";
 import type { LocalState } from "../../cluster/local-state.js";
 import { type FileOwner, ownerOfRecord } from "../../store/chunks/chunk-key.js";
-import { distinctKeys, pageOf, pagesOf, wholeTable } from "../../store/chunks/row-range.js";
+import { distinctKeys, pageOf, pagesOf, type RowEntry, wholeTable } from "../../store/chunks/row-range.js";
 import { bucketOfKey, fileOfKey, pathOfKey, prefixRange, rawKey, recordKey } from "../../store/records/record-key.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import { classifyRow, intactIn } from "../classify.js";
@@ -111,15 +112,10 @@ export class RowCopier {
   /** The writes that bring the node's identity and its view of the cluster up to date. */
   viewWrites(spare: Disk): readonly TableWrite[] {
     const { disk } = this.#options;
-    const [node, spareNode] = [new SealedTable(disk.table("node")), spare.table("node")];
-    const holdings = spare.table("holdings");
-    const held = new SealedTable(disk.table("holdings")).entries();
-    const heldKeys = new Set(held.map(({ key }) => asBuffer(key).toString("latin1")));
-    const givenUp = pageOf(holdings, wholeTable, Infinity).filter(({ key }) => !heldKeys.has(key.toString("latin1")));
+    const [node, spareNode] = [new SealedTable(disk.table("node")), new SealedTable(spare.table("node"))];
     return [
-      ...nodeKeys.map((key) => new SealedTable(spareNode).write(key, node.get(key))),
-      ...held.map(({ key, value }) => new SealedTable(holdings).write(key, value)),
-      ...givenUp.map(({ key }) => ({ table: holdings, key, value: undefined })),
+      ...nodeKeys.map((key) => spareNode.write(key, node.get(key))),
+      ...mirrorWrites({ from: disk.table("holdings"), to: spare.table("holdings") }),
     ].filter(({ table, key, value = new Uint8Array() }) => !asBuffer(value).equals(table.get(key) ?? new Uint8Array()));
   }
 
@@ -171,6 +167,21 @@ export class RowCopier {
     const bucket = view.buckets.get(id);
     return bucket !== undefined && view.place(bucket, path)?.voters.groups[0]?.members.length === 1;
   }
+}
+
+/** Makes one sealed table like another. They rarely differ, and comparing their rows costs far less than unsealing them. */
+function mirrorWrites({ from, to }: { readonly from: Table; readonly to: Table }): readonly TableWrite[] {
+  const [rows, mirrored] = [pageOf(from, wholeTable, Infinity), pageOf(to, wholeTable, Infinity)];
+  const isMirrored = ({ key, value }: RowEntry, at: number) =>
+    mirrored[at]?.key.equals(key) === true && mirrored[at].value.equals(value);
+  if (rows.length === mirrored.length && rows.every(isMirrored)) return [];
+  const entries = new SealedTable(from).entries();
+  const keys = new Set(entries.map(({ key }) => asBuffer(key).toString("latin1")));
+  const removed = mirrored.filter(({ key }) => !keys.has(key.toString("latin1")));
+  return [
+    ...entries.map(({ key, value }) => new SealedTable(to).write(key, value)),
+    ...removed.map(({ key }) => ({ table: to, key, value: undefined })),
+  ];
 }
 
 function hasEntries(spare: Disk, { bucket, path }: FileOwner): boolean {
