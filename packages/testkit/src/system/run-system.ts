@@ -5,7 +5,7 @@ import { Coverage } from "../simulation/coverage.js";
 import { BallotWatch } from "./check/ballot-watch.js";
 import { untilOnlyReferencedChunks } from "./check/chunks.js";
 import { LayoutWatch } from "./check/layout-watch.js";
-import { untilInSync } from "./check/in-sync.js";
+import { resumeStoppedResize, untilInSync } from "./check/in-sync.js";
 import { RedundancyWatch } from "./check/redundancy-watch.js";
 import { SimulatedCluster } from "./cluster/simulated-cluster.js";
 import { FaultRunner } from "./faults/fault-runner.js";
@@ -63,6 +63,11 @@ export function runSystem(plan: SystemPlan, options: RunOptions = {}): Promise<S
 
 function flipsBits({ faults }: SystemPlan): boolean {
   return faults.some(({ kind }) => kind === "bit flips");
+}
+
+/** A rise of N that is stopped leaves files with fewer copies, and rightly so, until the operator lets it go on. */
+function mayStopResize({ faults }: SystemPlan): boolean {
+  return faults.some(({ kind }) => kind === "resize") && faults.some(({ kind }) => kind === "stop change");
 }
 
 /** Plays a run in a world of its own, and turns whatever it throws into a violation. */
@@ -183,7 +188,8 @@ class SystemRun {
   /** After healing, everything must work and every acknowledged write must be present. */
   async #checkRecovery(admin: QuorumFs): Promise<void> {
     const idsInUse = () => this.#cluster.dataNodes.flatMap(({ latest }) => (latest ? [latest.nodeId] : []));
-    const inSync = untilInSync({ world: this.#world, admin, withinMs: healTimeoutMs, idsInUse });
+    const mend = mayStopResize(this.#plan) && { mend: () => resumeStoppedResize(admin) };
+    const inSync = untilInSync({ world: this.#world, admin, withinMs: healTimeoutMs, idsInUse, ...mend });
     const auditor = await this.#connect(this.#plan.clients);
     const user = this.#userOf(auditor);
     const names = this.#files;

@@ -12,6 +12,21 @@ describe("a cluster loses no acknowledged write while N changes amid faults", ()
   });
 });
 
+describe("a rise of N that was stopped halfway goes on with the next layout that is applied", () => {
+  const onFourNodes = drawSystemPlan(270160287);
+  playSeeds({ from: 1, inSoak: 10 }, (seed) => ({
+    ...onFourNodes,
+    seed,
+    faultPhaseMs: 10_000,
+    faults: [
+      { kind: "resize", atMs: 1000, forMs: 0, replicas: 2 },
+      { kind: "kill", atMs: 4000, forMs: 7000, server: 0 },
+      { kind: "resize", atMs: 7500, forMs: 0, replicas: 3 },
+      { kind: "stop change", atMs: 9000, forMs: 0 },
+    ],
+  }));
+});
+
 describe("sole voters lose no acknowledged write to power failures, also while they get replicas", () => {
   playSeeds({ from: 2, inSoak: 30 }, (seed) => {
     const plan = blackouts(seed);

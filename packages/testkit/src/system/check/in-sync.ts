@@ -27,6 +27,18 @@ export async function untilInSync(options: {
   }
 }
 
+/** Lets a rise of N go on that an operator has stopped, in the way that the manual gives. */
+export async function resumeStoppedResize(admin: QuorumFs): Promise<undefined> {
+  try {
+    const { change, shares } = await admin.layout.show();
+    const missingReplicas = shares.reduce((sum, share) => sum + share.idealPartitions - share.partitions, 0);
+    if (!change && Math.round(missingReplicas) > 0) await admin.layout.apply([]);
+  } catch (thrown) {
+    // The SuperNode is not back yet. The next poll tries again.
+    if (QuorumError.from(thrown).code === "internal") throw thrown;
+  }
+}
+
 /** Removes node ids that will never return because their machines have new ids, as an operator would. */
 async function removeLostNodes(admin: QuorumFs, idsInUse: readonly number[]): Promise<void> {
   try {
