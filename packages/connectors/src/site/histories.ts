@@ -84,10 +84,10 @@ export class SiteHistories implements Copier {
     if (!key.proof && [...differences].some((kind) => kind !== "new")) return "kept";
     await key.history.confirm();
     const room = await this.#makeRoom(key);
-    if (room) return room;
+    if (room === "kept" || room === "again") return room;
     // Add before purging, so that an interrupted copy never lacks both the old version and the new one.
     const hasNewNull = await this.#addNew(key);
-    let action: Outcome["action"] = "copied";
+    let action: Outcome["action"] = room === "gap stays" ? "kept" : "copied";
     for await (const match of matchesOf(key)) {
       if (match.kind === "both" && target.isVersioned && !isEqual(match)) await target.amend(match.copy, match.version);
       if (match.kind !== "extra" || (match.copy.id === "null" && hasNewNull)) continue;
@@ -97,22 +97,30 @@ export class SiteHistories implements Copier {
     return action;
   }
 
-  /** Sets aside what may be the only copy, and removes the versions that have the place or the id of a missing one. */
-  async #makeRoom(key: Key): Promise<"kept" | "again" | undefined> {
+  /**
+   * Sets aside what may be the only copy, and removes the versions that have the place or the id of a missing one.
+   *
+   * @returns `gap stays` if a retained version lies above a missing one. That must not hold up later changes
+   */
+  async #makeRoom(key: Key): Promise<"kept" | "again" | "gap stays" | undefined> {
     const { target } = this.#sides;
-    const inTheWay: Copy[] = [];
-    let hasGap = false;
+    let inTheWay: Copy[] = [];
+    let [hasGap, gapStays, isIdTaken] = [false, false, false];
     for await (const match of matchesOf(key)) {
       hasGap ||= match.kind === "passed";
       if (!("copy" in match)) continue;
       const { copy } = match;
-      const isExtra = match.kind === "extra";
-      const isInTheWay = hasGap || (isExtra && copy.id !== "null" && (await findById(key.source, copy)) !== undefined);
-      if (isInTheWay) inTheWay.push(copy);
-      if (isInTheWay || (key.proof === "forked" && !isEqual(match))) await target.setAside(copy);
+      if (key.proof === "forked" && !isEqual(match)) await target.setAside(copy);
+      const takesId = match.kind === "extra" && copy.id !== "null" && (await findById(key.source, copy)) !== undefined;
+      isIdTaken ||= takesId;
+      if (hasGap && !isIdTaken && this.#isRetained(copy)) {
+        // Nothing can go below this version, so only the gaps above it can be filled.
+        [inTheWay, hasGap, gapStays] = [[], false, true];
+      } else if (hasGap || takesId) inTheWay.push(copy);
     }
-    if (inTheWay.length === 0) return undefined;
+    if (inTheWay.length === 0) return gapStays ? "gap stays" : undefined;
     if (key.isIncomplete || inTheWay.some((copy) => this.#isRetained(copy))) return "kept";
+    for (const copy of inTheWay) await target.setAside(copy);
     for (const copy of inTheWay) await target.purge(copy);
     return "again";
   }
@@ -124,8 +132,8 @@ export class SiteHistories implements Copier {
     for await (const { id } of key.source.oldestFirst())
       if (canKeepVersionId(id)) reservedIds = Math.max(reservedIds, numberOfVersionId(id) ?? 0);
     for await (const match of matchesOf(key)) {
-      if (match.kind === "extra" || isEqual(match) || (match.kind === "both" && this.#sides.target.isVersioned))
-        continue;
+      if (match.kind === "extra" || match.kind === "passed") continue;
+      if (match.kind === "both" && (isEqual(match) || this.#sides.target.isVersioned)) continue;
       const { version } = match;
       const add = (keepsNumber: boolean) => this.#add(key, version, { expected, reservedIds, keepsNumber });
       expected = await add(true).catch((thrown: unknown) => {

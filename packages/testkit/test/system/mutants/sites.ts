@@ -206,6 +206,11 @@ export const mutants = byStory({
   "a handover waits for the last write, whatever the clock says": [
     ["the feed is read after the fence", copy, "replicator.isDrainedAfter(fence.seenAtMs)", "true"],
   ],
+  "a version that cannot go below a retained one is reported, and holds up no later change": [
+    ["later versions pass a gap", histories, "hasGap && !isIdTaken &&", "false &&"],
+    ["a gap above the retained version is filled", histories, "hasGap ||= match", "hasGap ||= !gapStays && match"],
+    ["a gap is reported", histories, 'room === "gap stays"', "false"],
+  ],
   "a handover needs every DataNode": [["all DataNodes confirm the fence", roles, "if (unaware)", "if (false)"]],
   "after a forced promotion, the schedule spares the last snapshot that arrived": [
     ["the schedule knows of a forced promotion", "supernode/src/snapshots/scheduler.ts", "!site?.isForced", "true"],

@@ -334,6 +334,37 @@ export const stories = {
     await b.equals(a);
   }),
 
+  "a version that cannot go below a retained one is reported, and holds up no later change": story(
+    { bucket: { objectLock: {} } },
+    async (a, b, world) => {
+      const retention = { mode: "compliance", until: new Date(a.node(1).machine.wallMs() + dayMs) };
+      const { file: missing } = await a.fs.put("box/gap", "below");
+      await a.write({ gap: "retained" });
+      await a.fs.lock("box/gap", { retention });
+      const { file: above } = await a.fs.put("box/gap", "above");
+      await a.write({ gap: "newest" });
+      await b.equals(a);
+      const heal = a.cutFrom(b);
+      for (const { versionId } of [missing, above]) await a.fs.delete("box/gap", { versionId });
+      await b.fs.sites.promote("box", { force: true });
+      heal();
+      await a.until(({ site }) => site.role === "demoted");
+      await a.fs.sites.follow("box");
+      for (const content of ["later", "latest"]) {
+        await b.write({ gap: content });
+        await b.fs.lock("box/gap", { legalHold: true });
+        await world.sleep(10_000);
+        assert.equal(await a.read("box/gap"), content);
+      }
+      await a.until(({ problem }) => problem?.startsWith("the copy differs in 1 file"));
+      const arrived = (await b.versions()).filter(({ versionId }) => versionId !== missing.versionId);
+      assert.deepEqual(await a.versions(), arrived);
+      await b.fs.delete("box/gap", { versionId: missing.versionId });
+      await a.equals(b);
+      await handOver(b, a);
+    },
+  ),
+
   "a handover needs every DataNode": story({ nodes: 3 }, async (a, b) => {
     await a.kill(3);
     await assert.rejects(a.fs.sites.demote("box"), refused);
