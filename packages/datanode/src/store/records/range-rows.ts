@@ -30,6 +30,8 @@ const restSkippedFlag = 2;
 const initialBytes = 8 * 1024;
 /** Most folders fill a small part of a page. V8 counts unused room too, and answers it with full collections. */
 const growthFactor = 3;
+/** Limits each growth step, so that a full page does not take several times its size. */
+const growthBytesMax = 512 * 1024;
 
 export interface RangeRowsOptions {
   readonly bucket: BucketId;
@@ -158,7 +160,7 @@ export class RangeRows {
 
   #ensureCapacity(length: number): Buffer {
     if (length <= this.#bytes.length) return this.#bytes;
-    const larger = Buffer.allocUnsafe(length * growthFactor);
+    const larger = Buffer.allocUnsafe(Math.min(length * growthFactor, length + growthBytesMax));
     this.#bytes.copy(larger);
     return (this.#bytes = larger);
   }
