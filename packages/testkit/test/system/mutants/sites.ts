@@ -209,6 +209,7 @@ export const mutants = byStory({
   "a version that cannot go below a retained one is reported, and holds up no later change": [
     ["later versions pass a gap", histories, "hasGap && !isIdTaken &&", "false &&"],
     ["a gap above the retained version is filled", histories, "hasGap ||= match", "hasGap ||= !gapStays && match"],
+    ["what makes room is set aside", histories, "of inTheWay) await target.setAside", "of []) await target.setAside"],
     ["a gap is reported", histories, 'room === "gap stays"', "false"],
   ],
   "a handover needs every DataNode": [["all DataNodes confirm the fence", roles, "if (unaware)", "if (false)"]],

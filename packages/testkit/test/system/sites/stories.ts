@@ -359,6 +359,7 @@ export const stories = {
       await a.until(({ problem }) => problem?.startsWith("the copy differs in 1 file"));
       const arrived = (await b.versions()).filter(({ versionId }) => versionId !== missing.versionId);
       assert.deepEqual(await a.versions(), arrived);
+      assert((await a.kept()).includes("newest"), "the version that made room was set aside first");
       await b.fs.delete("box/gap", { versionId: missing.versionId });
       await a.equals(b);
       await handOver(b, a);
