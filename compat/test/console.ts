@@ -1,4 +1,4 @@
-import type { Request } from "../0.8.0/routes.js";
+import type { Request } from "../0.9.0/routes.js";
 import { type ObjectShape, type Shape, shapeOf } from "./shape.js";
 
 function send([route, headers, body]: Request, consoleUrl: string): Promise<Response> {

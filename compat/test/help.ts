@@ -29,7 +29,8 @@ export function flagsOf(help: string): Readonly<Record<string, Flag>> {
 function defaultOf(text: string | undefined): { readonly default?: unknown } {
   if (text === undefined) return {};
   try {
-    return { default: JSON.parse(text) as unknown };
+    // Minutes have two spellings.
+    return { default: JSON.parse(text.replace(/(?<=\d)min"$/, 'm"')) as unknown };
   } catch {
     return {};
   }

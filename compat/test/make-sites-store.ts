@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import type { Request } from "../0.8.0/routes.js";
+import type { Request } from "../0.9.0/routes.js";
 import { packStore, told } from "./old-store.js";
 import { writeRecorded } from "./recorded.js";
 import { askS3, elementIn } from "./s3.js";

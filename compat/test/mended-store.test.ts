@@ -6,7 +6,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
-import { machineCommands } from "../0.8.0/store-commands.js";
+import { machineCommands } from "../0.9.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import {

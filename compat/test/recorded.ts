@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { compatDirectory } from "./clone.js";
 import { common, lost, type ObjectShape } from "./shape.js";
 
-export const lastRelease = { folder: "0.8.0", commit: "3dc833722" };
+export const lastRelease = { folder: "0.9.0", commit: "b0d111745" };
 
 /** The release whose code is running, while it is being recorded. */
 export const recording = process.env["QUORUMFS_RECORD"];

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
-import { failoverCommands } from "../0.8.0/store-commands.js";
+import { failoverCommands } from "../0.9.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import { answerTo, sessionAt } from "./console.js";

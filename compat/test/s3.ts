@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { request as sendRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import aws4 from "aws4";
-import type { Request } from "../0.8.0/routes.js";
+import type { Request } from "../0.9.0/routes.js";
 import type { SecureCluster } from "./secure-cluster.js";
 import type { Shape } from "./shape.js";
 

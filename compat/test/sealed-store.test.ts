@@ -6,7 +6,7 @@ import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { buildOnce } from "@quorumfs/test-support";
-import { sealedCommands } from "../0.8.0/store-commands.js";
+import { sealedCommands } from "../0.9.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf, quorumfs } from "./command-line.js";
 import { film, letter, makeSealedStore, pairOf, threeDisks } from "./make-sealed-store.js";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { buildOnce, ClusterSecret, leaksIn } from "@quorumfs/test-support";
 import { soakTest } from "@quorumfs/test-support/suite";
-import { encryptingCommands, recoveryCommands } from "../0.8.0/store-commands.js";
+import { encryptingCommands, recoveryCommands } from "../0.9.0/store-commands.js";
 import { compatDirectory, patienceMs } from "./clone.js";
 import { outcomesOf } from "./command-line.js";
 import { contentOf } from "./make-mended-store.js";

@@ -8,7 +8,7 @@ import { block, repository } from "./manual/blocks.js";
 import { timeoutMs } from "./shell.js";
 
 /** What the package of the last release offered. */
-const released = JSON.parse(readFileSync(join(repository, "compat/0.8.0/installed.json"), "utf8"));
+const released = JSON.parse(readFileSync(join(repository, "compat/0.9.0/installed.json"), "utf8"));
 const { commands } = released;
 const installFromGit = block("README.md", "git+URL");
 

@@ -92,6 +92,9 @@ export const requests: readonly Request[] = [
   // Refused for its body, which shows only that the route exists.
   ["POST /api/access/revoke", {}, { unknown: 1 }],
   ["GET /api/access/unconfirmed"],
+  ["GET /api/files/archive/status?id=none"],
+  // Refused for its body too.
+  ["POST /api/files/null-versions", {}, { unknown: 1 }],
 ];
 
 const photo = "bucket=photos&path=notes.txt";

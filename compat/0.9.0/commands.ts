@@ -331,6 +331,23 @@ const safeguards: Groups = [
   ["quorumfs protect --disks 1 --store 2+1 --yes --detach -o json"],
 ];
 
+const losses = "--allow-loss acl,tags";
+
+const wholeCopies: Groups = [
+  ["quorumfs put notes.txt files/whole/a -o json", "quorumfs node confirm 1 -o json"],
+  [`quorumfs cp files/whole/a files/whole/b ${losses} --allow-exposure -o json`],
+  [`quorumfs mv files/whole/b files/whole/c ${losses} --allow-exposure -o json`],
+  [`quorumfs sync files/whole/ files/twin/ ${losses} --allow-exposure -o json`],
+  [
+    `quorumfs diff files/whole/ files/twin/ ${losses} --allow-plaintext -o json`,
+    `quorumfs backup create ./new-backup gallery --new-place ${losses} -o json`,
+    `quorumfs replicate gallery files/third --once ${losses} --state-file third.json -o json`,
+    // This is refused.
+    `quorumfs import no-url ${losses} --allow-exposure -o json`,
+  ],
+  ["quorumfs backup restore ./new-backup gallery --to third --allow-loss version-ids -o json"],
+];
+
 export const commands: Groups = [
   filesAndNodes,
   copiesAndFeeds,
@@ -338,4 +355,5 @@ export const commands: Groups = [
   usersAndJobs,
   publicFolders,
   safeguards,
+  wholeCopies,
 ].flat();

@@ -5,6 +5,7 @@ const caching =
 const superNode = "--first-bucket=false --console-allow-http=true";
 const dataNode = "--witness-wait=30s --quarantine-period=1d --metadata-dir=ssd";
 const gateway = "--region=eu-west-1 --trusted-proxy=10.0.0.0/8 --max-transfers=100";
+const certificates = "--tls-cert=s3.pem --tls-key=s3.key --tls-cert-dir=certs";
 const website = "--website-port=8080 --website-domain=web.example --minio-metrics=public";
 const vault =
   "--kms-vault=https://vault.example/v1/transit --kms-vault-ca=ca.pem --kms-vault-timeout=2s --kms-default-key=main";
@@ -26,7 +27,7 @@ export const settings: readonly string[] = [
   "quorumfs-supernode --console-token-file=token.txt",
   "quorumfs-datanode --supernode=s1:7000 --host=127.0.0.2 --port=9001 --advertise=n1:9001 --metrics-port=9101 " +
     "--metrics-host=127.0.0.2 --count-operations=false --node-id=5 --forgive-store=true --zone=rack-1 --capacity=500GiB " +
-    "--scrub-period=7d --upload-lease=12h --retire-after=5m --full-below=10% --data-dir=data --log-dir=logs --log-level=warn " +
+    "--scrub-period=7d --upload-lease=12h --retire-after=300s --full-below=10% --data-dir=data --log-dir=logs --log-level=warn " +
     "--log-format=json --config=settings.json",
   "quorumfs-workload --mode=read-heavy --read-ratio=0.7 --ops=5 --duration=30s --concurrency=8 --files=9 --size=1KiB..4KiB " +
     "--distribution=hotspot --rate=100 --seed=3 --bucket=config --processes=2 --endpoint=s1:7000 --endpoint=s2:7000 --timeout=5s " +
@@ -39,7 +40,7 @@ export const settings: readonly string[] = [
   `quorumfs-datanode --join=${token}@s1:7000 --insecure=false --processes=2 --machine=n1 --direct-io=false --audit-keep=30d ` +
     "--audit-size=1GiB --encrypt-with=new.key --old-key=old.key",
   `quorumfs-s3 --endpoint=s1:7000 --join=${token}@s1:7000 --tls-cert=s3.pem --tls-key=s3.key --tls-name=s3.example ` +
-    "--allow-http=true --host=127.0.0.2 --port=9001 --processes=2 --domain=s3.example --cors-origin=https://app.example " +
+    "--allow-http=true --host=127.0.0.2 --port=9001 --domain=s3.example --cors-origin=https://app.example " +
     "--abandon-uploads=1d --metrics-port=9103 --metrics-host=127.0.0.2 --data-dir=data --log-dir=logs --log-level=warn " +
     "--log-format=json --config=settings.json",
   "quorumfs-catalog --postgres=postgres://db/catalog --schema=files --endpoint=s1:7000 --bucket=logs --chunks=false " +
@@ -50,10 +51,10 @@ export const settings: readonly string[] = [
   `quorumfs-s3 ${caching}`,
   "quorumfs-workload --seed=1 --pin-writes=false",
   "quorumfs-server --peers=127.0.0.2,127.0.0.3,127.0.0.4 --secret-file=cluster.secret --host=127.0.0.2 --listen=127.0.0.2 " +
-    "--port=8000 --s3-port=9001 --s3-processes=2 --data-dir=data --supernodes=1 --replicas=2 --rebalance=true " +
+    "--port=8000 --s3-port=9001 --data-dir=data --supernodes=1 --replicas=2 --rebalance=true " +
     "--access-key=QFSAAAAAAAAAAAAAAAAA --secret-key=a-long-enough-secret --buckets=logs --tls-name=s3.example " +
     "--log-dir=logs --log-level=warn --log-format=json --forgive-store=true --zone=rack-1 --processes=2 --machine=n1 " +
-    "--capacity=500GiB --direct-io=false --blocking-journal=false --scrub-period=7d --upload-lease=12h --retire-after=5m " +
+    "--capacity=500GiB --direct-io=false --blocking-journal=false --scrub-period=7d --upload-lease=12h --retire-after=300s " +
     "--full-below=10% --audit-keep=30d --audit-size=1GiB --encrypt-with=new.key --old-key=old.key --tls-cert=s3.pem " +
     `--tls-key=s3.key --allow-http=true --domain=s3.example --cors-origin=https://app.example --abandon-uploads=1d ${caching} ` +
     "--dead-after=1h --console-name=files.example --console-cert=console.pem --console-key=console.key --config=settings.json",
@@ -87,4 +88,9 @@ export const settings: readonly string[] = [
   "quorumfs-datanode --supernode=s1:7000 --allow-plaintext=true",
   "quorumfs-s3 --beside=n1 --encrypt-with=new.key --old-key=old.key",
   "quorumfs-server --disks=a,b,c --survive=1 --allow-plaintext=true",
+  "quorumfs-supernode --trusted-proxy=10.0.0.0/8 --console-cert=console.pem --console-key=console.key --console-cert-dir=certs",
+  "quorumfs-datanode --supernode=s1:7000 --link-copies=false",
+  `quorumfs-s3 ${certificates} --also-host=127.0.0.2 --refuse-existing-buckets=true`,
+  `quorumfs-server ${certificates} --console-cert=console.pem --console-key=console.key --console-cert-dir=certs ` +
+    "--link-copies=false --refuse-existing-buckets=true",
 ];
