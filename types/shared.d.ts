@@ -3095,7 +3095,7 @@ export interface CreateAccessKeyOptions extends OperationOptions {
   readonly pair?: {
     readonly accessKey: string;
     readonly secretKey: string;
-    /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */
+    /** Only callers on a server's loopback address may use it. For MinIO's default password. */
     readonly loopbackOnly?: boolean | undefined;
   };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */
@@ -3603,7 +3603,7 @@ export interface GatewayReport extends Pick<
   readonly heldKeys?: HeldKeys | undefined;
   /** All its threads go by the buckets' settings of this view; see {@link Gateways.nextView}. */
   readonly viewRevision?: number | undefined;
-  /** Tells the processes of a gateway apart, if it has several. */
+  /** Tells apart the processes of a gateway of 0.9.0, which may have several. */
   readonly processId?: number | undefined;
 }
 /** How a gateway's named keys compare with those that the cluster's objects need. */

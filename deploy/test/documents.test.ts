@@ -19,7 +19,6 @@ const documents = [
     .map((name) => `docs/${name}`),
 ];
 const pages = documents.filter((path) => /^docs\/(guides|reference|design)\//.test(path));
-const linksOfRelease = read("compat/manual-links.txt").trim().split("\n");
 
 describe("documents", () => {
   test.each(documents)("%s has no broken links", (path) => {
@@ -39,20 +38,7 @@ describe("documents", () => {
     expect(anchorsOf(read(path))).toContain(anchor);
   });
 
-  test.each(linksOfRelease)("0.8.0's link to %s leads to the page or section of today", (link) => {
-    const [path = "", anchor] = link.split("#");
-    const [opening, ...sections] = read(path).split(/^(?=## )/m);
-    const part = anchor === undefined ? opening : sections.find((section) => anchorsOf(section).includes(anchor));
-    const target = /\]\((?:guides|reference|design)\/([^)]+)\)/.exec(part ?? "")?.[1];
-    expect(`docs/${target}`).toBe(link);
-  });
-
-  test("the only pages outside of the manual's folders are the index and the pointers that 0.8.0 needs", () => {
-    const needed = new Set(["docs/README.md", ...linksOfRelease.map((link) => link.split("#")[0])]);
-    expect(new Set(documents.filter((path) => path.startsWith("docs/") && !pages.includes(path)))).toEqual(needed);
-  });
-
-  test("messages, comments and deployed files name pages that exist, and no pointers", () => {
+  test("messages, comments and deployed files name pages that exist", () => {
     const sources = ["{packages/*,deploy}/src/**/*.ts", "deploy/{docker,helm,prometheus,systemd}/**/*.*", "*.md"];
     const named = globSync(sources, { cwd: repositoryRoot }).flatMap((path) =>
       Array.from(read(path).matchAll(/\bdocs\/(?!README)[\w/-]+\.md/g), ([page]) => ({ path, page })),

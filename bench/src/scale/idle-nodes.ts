@@ -105,7 +105,12 @@ class StandIn {
     const run = { storeId: randomBytes(16), runId: randomBytes(16), incarnation: 1, commits: 1, version: "stand-in" };
     // The SuperNode calls DataNodes only for queries, so nothing is sent to this address.
     const place = { address: `127.0.0.1:${1 + index}`, machine: `m${index >> 3}`, zone: "default", processes: 1 };
-    const request = JoinRequest.fromPartial({ ...run, ...place, capacityBytes: 13e12, fileRules: ownClusterVersion });
+    const request = JoinRequest.fromPartial({
+      ...run,
+      ...place,
+      capacityBytes: 13e12,
+      clusterVersion: ownClusterVersion,
+    });
     const { nodeId } = await this.#channel.unary(ClusterServiceService.join, request, { timeoutMs: 60_000 });
     const stream = this.#channel.duplex(this.#counted(ClusterServiceService.heartbeat), {});
     stream.onMessage(({ revision }) => (this.#revision = revision));

@@ -33,6 +33,10 @@ export async function uploadsAndFeed(): Promise<Notes> {
     notes["change"] = { type: change.type, name: change.name, kinds: kindOf(change) };
     break;
   }
+  for await (const { type, name } of client.watch("work", { since, prefix: "a", follow: true, everyVersion: true })) {
+    notes["everyVersion"] = { type, name };
+    break;
+  }
   notes["isCursorExpired"] = isCursorExpired(new Error("something else"));
 
   for await (const { operation, outcome, at } of client.audit.entries({ bucket: "work", prefix: "b" })) {

@@ -12,13 +12,7 @@ export { conditionFailed, type FailedCondition } from "./errors/condition-failed
 export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
 export { denied, refused } from "./errors/refusals.js";
-export {
-  isDataNodeTooOld,
-  isGatewayTooOld,
-  oldestClusterVersion,
-  ownClusterVersion,
-  tooOldError,
-} from "./cluster-version.js";
+export { isDataNodeTooOld, isReleaseTooOld, ownClusterVersion, tooOldError } from "./cluster-version.js";
 export { bucketId, type BucketId, nodeId, type NodeId, type PartitionId } from "./ids.js";
 export { damagedCount, repairedCount, unrepairedCount } from "./observe/damage-counts.js";
 export { type EventKind, eventKinds, type EventSeverity } from "./observe/event-kinds.js";

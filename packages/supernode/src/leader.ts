@@ -89,7 +89,6 @@ import {
 } from "./metrics.js";
 import { relayedNodes } from "./cluster/relay.js";
 import { Reseeder } from "./reseed/reseeder.js";
-import { withConditionalChanges } from "./revisions.js";
 import { BucketCommits } from "./snapshots/bucket-commits.js";
 import { SnapshotScheduler } from "./snapshots/scheduler.js";
 import { snapshotRoutes } from "./snapshots/snapshot-routes.js";
@@ -428,19 +427,17 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     keys,
     roster,
     relaysTo,
-    routes: withConditionalChanges(
-      guardSuperNode(
-        routes.map((route) => afterEvents(route, term, events)),
-        {
-          state,
-          keys: knownKeys,
-          policies,
-          refusals,
-          authority: authority?.certificate,
-          admitsExpiredAfterMs: options.admitsExpiredAfterMs,
-          clock,
-        },
-      ),
+    routes: guardSuperNode(
+      routes.map((route) => afterEvents(route, term, events)),
+      {
+        state,
+        keys: knownKeys,
+        policies,
+        refusals,
+        authority: authority?.certificate,
+        admitsExpiredAfterMs: options.admitsExpiredAfterMs,
+        clock,
+      },
     ),
     start: (earlier) => {
       const isTakeover = (term.group?.members.length ?? 1) > 1;

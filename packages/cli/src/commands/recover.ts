@@ -55,7 +55,7 @@ const start = command({
   },
 });
 
-/** The leader has asked these nodes too, but it may be cut off from them, or be of 0.8.0. */
+/** The leader has asked these nodes too, but it may be cut off from them. */
 async function refuseWaiting(cluster: QuorumFs, nodes: readonly NodeInfo[], options: OperationOptions): Promise<void> {
   for (const { node, process } of await cluster.checkup.processes({ ...options, timeoutMs: 2000 })) {
     const awaited = process?.awaited;

@@ -698,13 +698,6 @@ describe("doctor: checks", () => {
     ],
     ["versions", { nodes: [nodeOf(1, { version: "1.3.0" }), ...others] }, "versions", "warning", /1\.3\.0: node 1/],
     [
-      "old Node.js",
-      { facts: { processes: [{ node: 2, process: { ...processInfo, runtimeVersion: "v26.9.0" } }] } },
-      "nodejs",
-      "warning",
-      /node 2 on n2 runs on Node.js v26\.9/,
-    ],
-    [
       "errors",
       { facts: { errors: [errorEvent] } },
       "events",

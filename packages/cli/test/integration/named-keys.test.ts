@@ -305,7 +305,7 @@ test("a write whose vote comes after the old key was called unneeded gets 503, a
 
 test("a rewrap goes neither back to an unneeded version, nor past a gateway that reports no keys", async () => {
   expect((await run(`kms rewrap --kms-key-file ${keyFile(main, ...held)}`)).err).toContain("declared unneeded");
-  const report = { address: "old:9000", url: "http://old:9000", version: "0.8.0", usedKeys: [] };
+  const report = { address: "old:9000", url: "http://old:9000", version: "0.9.0", usedKeys: [] };
   await fs.gateways.report({ ...report, stopping: false });
   expect((await run(`kms rewrap --kms-key-file ${keyFile(...held)}`)).err).toContain("the gateway at old:9000");
   await fs.gateways.report({ ...report, stopping: true });

@@ -56,7 +56,7 @@ export interface CreateAccessKeyOptions extends OperationOptions {
   readonly pair?: {
     readonly accessKey: string;
     readonly secretKey: string;
-    /** Only callers on a server's loopback address may use it. For MinIO's default password; ignored before 0.8.0. */
+    /** Only callers on a server's loopback address may use it. For MinIO's default password. */
     readonly loopbackOnly?: boolean | undefined;
   };
   /** After this time the key is rejected, and calls in progress end within a second. Default: never. */

@@ -7,7 +7,6 @@ import {
   type Clock,
   invalidArgument,
   type NodeFailure,
-  noop,
   QuorumError,
   requireWholeNumber,
 } from "@quorumfs/core";
@@ -56,7 +55,6 @@ export async function* auditEntries(
 class NodeEntries {
   readonly log: FoundLog;
   readonly #messages: AsyncIterator<ListAuditEntriesResponse>;
-  readonly #isWanted: (entry: AuditEntry) => boolean;
   readonly #stop: CancelScope;
   readonly #clock: Clock;
   #lines: readonly string[] = [];
@@ -67,15 +65,12 @@ class NodeEntries {
 
   constructor(
     log: FoundLog,
-    { filter, newest }: { readonly filter: AuditFilter; readonly newest: number },
+    request: { readonly filter: AuditFilter; readonly newest: number },
     { timeoutMs, signal, clock }: { readonly timeoutMs: number; readonly signal: CancelSignal; readonly clock: Clock },
   ) {
     this.log = log;
     this.#clock = clock;
     this.#stop = new CancelScope(signal);
-    const filtersHere = log.isOld && filter.furtherKeys.length + filter.keysOfPerson.length > 0;
-    this.#isWanted = (entry) => !filtersHere || isOfCaller(entry, filter);
-    const request = filtersHere ? { filter: { ...filter, key: "", person: "" }, newest: 0 } : { filter, newest };
     const call = { timeoutMs, signal: this.#stop };
     const messages = log.channel.serverStream(AuditServiceService.listAuditEntries, { ...request, log: log.log }, call);
     this.#messages = messages[Symbol.asyncIterator]();
@@ -86,8 +81,7 @@ class NodeEntries {
     this.entry = undefined;
     // Skips lines that are not valid entries.
     while (!this.entry && this.#index < this.#lines.length) {
-      const entry = toAuditEntry(this.log.node, this.#lines[this.#index] ?? "");
-      if (entry && this.#isWanted(entry)) this.entry = entry;
+      this.entry = toAuditEntry(this.log.node, this.#lines[this.#index] ?? "");
       this.#index += 1;
     }
     return this.entry ? undefined : this.#fetch();
@@ -101,7 +95,7 @@ class NodeEntries {
       });
       this.#stop.abort();
     };
-    const cancelTimer = this.log.isOld ? noop : this.#clock.after(silenceMsMax, onSilence);
+    const cancelTimer = this.#clock.after(silenceMsMax, onSilence);
     try {
       const next = await this.#messages.next();
       if (next.done === true) return;
@@ -115,13 +109,6 @@ class NodeEntries {
     }
     await this.advance();
   }
-}
-
-/** The part of a filter that a DataNode of 0.8.0 cannot apply. */
-function isOfCaller({ key = "", person, outcome }: AuditEntry, filter: AuditFilter): boolean {
-  const isOfKey = filter.key === "" || key === filter.key || filter.furtherKeys.includes(key);
-  const isOfPerson = filter.person === "" || person === filter.person || filter.keysOfPerson.includes(key);
-  return outcome === undefined || (isOfKey && isOfPerson);
 }
 
 async function* mergeByTime(streams: readonly NodeEntries[]): AsyncGenerator<AuditEntry, void, undefined> {

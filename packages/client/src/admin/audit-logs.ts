@@ -1,5 +1,5 @@
 /** Finds the audit logs that the DataNodes have: their own, and those that nodes have handed over when they left. */
-import { type Channel, type Clock, QuorumError } from "@quorumfs/core";
+import type { Channel, Clock, QuorumError } from "@quorumfs/core";
 import { type AuditHead, AuditServiceService } from "@quorumfs/proto";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
 import type { ControlPlane } from "../cluster/control-plane.js";
@@ -24,8 +24,6 @@ export interface FoundLog {
   readonly channel: Channel;
   /** The log's id as requests name it: empty for the holder's own. */
   readonly log: Uint8Array;
-  /** The holder runs 0.8.0. It is silent while it searches, and takes only one key in a filter. */
-  readonly isOld: boolean;
 }
 
 export interface NodeError {
@@ -44,20 +42,12 @@ export async function findLogs(
   readonly failures: readonly NodeError[];
 }> {
   const answers = await askNodes(nodes, options, async (channel, call) => {
-    const listed = await channel.unary(AuditServiceService.listAuditLogs, {}, call).catch((thrown: unknown) => {
-      if (QuorumError.from(thrown).code !== "unimplemented") throw thrown;
-    });
-    return { channel, isOld: !listed, heads: listed?.logs ?? [] };
+    const { logs } = await channel.unary(AuditServiceService.listAuditLogs, {}, call);
+    return { channel, heads: logs };
   });
   const members = new Set(answers.map(({ node }) => node));
   const holders = answers.flatMap(({ node, answer }) => (answer ? { ...answer, holder: node } : []));
-  const own = holders.map(({ holder, channel, isOld }) => ({
-    node: holder,
-    holder,
-    channel,
-    isOld,
-    log: new Uint8Array(0),
-  }));
+  const own = holders.map(({ holder, channel }) => ({ node: holder, holder, channel, log: new Uint8Array(0) }));
   // A removal that was called off leaves a copy behind. The writer's own log counts, or else the longest copy.
   const all = holders.flatMap(({ heads, ...holder }) => heads.map((head) => ({ ...holder, ...head })));
   const ownIds = new Set(all.filter(({ node, holder }) => node === holder).map(({ log }) => log.toHex()));

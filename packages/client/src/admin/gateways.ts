@@ -52,7 +52,7 @@ export interface GatewayReport extends Pick<
   readonly heldKeys?: HeldKeys | undefined;
   /** All its threads go by the buckets' settings of this view; see {@link Gateways.nextView}. */
   readonly viewRevision?: number | undefined;
-  /** Tells the processes of a gateway apart, if it has several. */
+  /** Tells apart the processes of a gateway of 0.9.0, which may have several. */
   readonly processId?: number | undefined;
 }
 

@@ -6,14 +6,14 @@ import { auditEntries } from "../../src/admin/audit-entries.js";
 const lineOf = (key: string) => JSON.stringify({ at: 1, key, op: "put", outcome: "ok" });
 
 /** A DataNode that sends these messages, one every three seconds. After `"hang"`, it waits to be cancelled. */
-function nodeOf(clock: VirtualClock, messages: readonly (readonly string[] | "hang")[], { isOld = false } = {}) {
+function nodeOf(clock: VirtualClock, messages: readonly (readonly string[] | "hang")[]) {
   const channel = {
-    unary: async () => (isOld ? Promise.reject(new QuorumError({ code: "unimplemented", message: "" })) : { logs: [] }),
+    unary: async () => ({ logs: [] }),
     async *serverStream(_method, _request, { signal }) {
       for (const entries of messages) {
         await new Promise((resolve, reject) => {
           signal.addEventListener("abort", () => reject(new QuorumError({ code: "cancelled", message: "" })));
-          if (entries !== "hang") clock.after(isOld ? 20_000 : 3000, resolve);
+          if (entries !== "hang") clock.after(3000, resolve);
         });
         yield { entries };
       }
@@ -39,13 +39,6 @@ test("a node that falls silent during its search is named, and one that searches
     keys: ["ci"],
     error: { code: "unavailable", details: { nodes: [{ node: 2, reason: "it has not answered for 5 s" }] } },
   });
-});
-
-test("a node of 0.8.0 may search in silence, and its entries are found by all names too", async () => {
-  const clock = new VirtualClock();
-  const nodes = [nodeOf(clock, [["ada", "app", "eve"].map(lineOf)], { isOld: true })];
-  const listKeys = async () => [{ name: "app", parent: "ada", pairs: [] }];
-  expect(await read(clock, nodes, { query: { person: "ada" }, listKeys })).toEqual({ keys: ["ada", "app"] });
 });
 
 test("a filter by name says that it may be incomplete if no SuperNode lists the keys", async () => {

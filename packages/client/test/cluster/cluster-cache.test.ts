@@ -52,13 +52,13 @@ async function remember(): Promise<void> {
   logged = [];
 }
 
-it("a cluster with a DataNode before 0.8.0 is refused, also if the cache has its view", async () => {
+it("a cluster with a DataNode before 0.9.0 is refused, also if the cache has its view", async () => {
   const [first, ...others] = cluster.cluster.nodes;
-  cluster.cluster = { ...cluster.cluster, nodes: [{ ...first, fileRules: 9 }, ...others] };
+  cluster.cluster = { ...cluster.cluster, nodes: [{ ...first, clusterVersion: 10, version: "0.8.0" }, ...others] };
   const cache = new ClusterCache({ file: privateFile(cacheFile), endpoints: [superNodeAddress], log: silentLog });
   cache.save(cluster.cluster);
   await cache.settled();
-  await expect(open()).rejects.toThrow(`the DataNode at ${first.address} runs a release before 0.8.0`);
+  await expect(open()).rejects.toThrow(`the DataNode at ${first.address} runs a release before 0.9.0`);
 });
 
 describe("the cluster cache file", () => {

@@ -285,7 +285,7 @@ function nodeOf(id: number): Node {
     version: "0.1.0",
     role: NodeRole.NODE_ROLE_ACTIVE,
     metricsAddress: "",
-    fileRules: ownClusterVersion,
+    clusterVersion: ownClusterVersion,
     certificateId: "",
   };
 }

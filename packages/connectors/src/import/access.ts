@@ -268,13 +268,7 @@ class AccountPlanner {
 
   #dated(key: Key): ExportedAccessKey {
     const { nowMs: createdAtMs } = this.#options;
-    // A SuperNode of 0.8.0 does not mark the default pair by itself.
-    const pairs = key.pairs.map((pair) => ({
-      ...pair,
-      createdAtMs,
-      expiresAtMs: key.expiresAtMs ?? 0,
-      ...(isMinioDefaultPair(pair) && { loopbackOnly: true }),
-    }));
+    const pairs = key.pairs.map((pair) => ({ ...pair, createdAtMs, expiresAtMs: key.expiresAtMs ?? 0 }));
     return { ...key, pairs, createdAtMs, revokedAtMs: 0 };
   }
 

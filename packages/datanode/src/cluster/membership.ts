@@ -234,7 +234,7 @@ export class Membership {
       epoch: store.view.position?.epoch,
       refusedEpoch: store.refusedEpoch,
       metricsAddress: settings.metricsAddress,
-      fileRules: ownClusterVersion,
+      clusterVersion: ownClusterVersion,
       encrypts: settings.encrypts,
       ...(settings.allowsPlaintext && { allowsPlaintext: true }),
     };

@@ -3,7 +3,9 @@ import {
   type Clock,
   type Duplex,
   isDataNodeTooOld,
+  isReleaseTooOld,
   type Network,
+  ownClusterVersion,
   QuorumError,
   tooOldError,
 } from "@quorumfs/core";
@@ -88,10 +90,13 @@ export class SuperNode {
     );
     if (!cluster)
       throw new QuorumError({ code: "internal", message: "the SuperNode's answer to Join does not name the cluster" });
-    // A node that serves already must not stop because the wrong SuperNode has won an election.
-    if (leaderVersion === undefined)
-      throw tooOldError("the leading SuperNode", this.#hasJoined ? "unavailable" : "precondition_failed");
-    // A leader of 0.8.0 admits them. The operator has to hear of it while most machines still run.
+    if ((leaderVersion ?? 0) < ownClusterVersion) {
+      const { version } = await this.#leaderChannel().unary(AdminServiceService.getStatus, {}, options);
+      // A node that serves already must not stop because the wrong SuperNode has won an election.
+      const code = this.#hasJoined ? "unavailable" : "precondition_failed";
+      if (isReleaseTooOld(version)) throw tooOldError("the leading SuperNode", code);
+    }
+    // A leader of 0.9.0 admits them. The operator has to hear of it while most machines still run.
     const tooOld = cluster.nodes.find((node) => node.role !== NodeRole.NODE_ROLE_LOST && isDataNodeTooOld(node));
     if (tooOld && !this.#hasJoined) throw tooOldError(`the DataNode at ${tooOld.address}`, "precondition_failed");
     this.#hasJoined = true;

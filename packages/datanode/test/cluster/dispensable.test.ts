@@ -22,7 +22,7 @@ function clusterOf(given: {
     version: "",
     role: 1,
     metricsAddress: "",
-    fileRules: 1,
+    clusterVersion: 1,
     certificateId: "",
   }));
   const layout = {

@@ -20,23 +20,26 @@ describe("membership", () => {
     expect(cluster.superNode.joins[0]?.address).toBe(cluster.nodes[0]?.address);
   });
 
-  it("does not start under a SuperNode before 0.8.0, but does not stop when one takes over", async () => {
+  it("does not start under a SuperNode before 0.9.0, but does not stop when one takes over", async () => {
     cluster = await SmallCluster.start();
-    cluster.superNode.leaderVersion = undefined;
+    cluster.superNode.release = { clusterVersion: 10, version: "0.8.0" };
     cluster.network.kill("super:1");
     await cluster.network.listen({ host: "super", port: 1, routes: cluster.superNode.routes });
     await cluster.clock.advance(5000);
     await cluster.files(0).put("a", "1");
     expect(await content(1, "a")).toBe("1");
     await expect(cluster.startNode(3, new MemoryDisk())).rejects.toThrow("stop all machines, upgrade them");
+    cluster.superNode.release = { clusterVersion: 10, version: "0.9.0" };
+    await cluster.startNode(4, new MemoryDisk());
   });
 
-  it("does not start beside a DataNode before 0.8.0 that a leader has admitted, unless that is lost", async () => {
+  it("does not start beside a DataNode before 0.9.0 that a leader has admitted, unless that is lost", async () => {
     cluster = await SmallCluster.start();
     const [first, ...others] = cluster.superNode.cluster.nodes;
-    cluster.superNode.publish({ nodes: [{ ...first, fileRules: 9 }, ...others] });
+    const old = { clusterVersion: 10, version: "0.8.0" };
+    cluster.superNode.publish({ nodes: [{ ...first, ...old }, ...others] });
     await expect(cluster.startNode(3, new MemoryDisk())).rejects.toThrow(`at ${first.address} runs a release before`);
-    cluster.superNode.publish({ nodes: [{ ...first, fileRules: 9, role: NodeRole.NODE_ROLE_LOST }, ...others] });
+    cluster.superNode.publish({ nodes: [{ ...first, ...old, role: NodeRole.NODE_ROLE_LOST }, ...others] });
     await cluster.startNode(3, new MemoryDisk());
   });
 

@@ -15,7 +15,7 @@ function clusterOf(revision: number, clusterId = "test-cluster") {
     state: NodeState.NODE_STATE_UP,
     role: NodeRole.NODE_ROLE_ACTIVE,
     metricsAddress: "",
-    fileRules: 1,
+    clusterVersion: 1,
     certificateId: "",
     version: "",
   };

@@ -38,7 +38,7 @@ export class FakeSuperNode {
   refusal: QuorumError | undefined;
   cluster: Cluster;
   readonly #watchers = new Set<() => void>();
-  leaderVersion: number | undefined = ownClusterVersion;
+  release = { clusterVersion: ownClusterVersion, version: "test" };
   /** How often loads were published. */
   #loadsTold = 0;
 
@@ -69,7 +69,7 @@ export class FakeSuperNode {
       serverStreamRoute(ClusterServiceService.watchLayout, (_request, { signal }) => this.#watch(signal)),
       unaryRoute(AdminServiceService.getStatus, async () => ({
         clusterId: this.cluster.clusterId,
-        version: "test",
+        version: this.release.version,
         startedAtMs: 0,
         cluster: this.cluster,
         condition: "ready",
@@ -116,14 +116,14 @@ export class FakeSuperNode {
       version,
       role,
       metricsAddress: "",
-      fileRules: request.fileRules,
+      clusterVersion: request.clusterVersion,
       certificateId: "",
     };
     const joined = [...nodes.filter((other) => other.id !== id), node];
     const placed = joined.map((other) => ({ id: nodeId(other.id), zone: other.zone, weight: 1 }));
     const layout = this.cluster.layout ?? (joined.length >= replicas ? layoutOf(placed, replicas) : undefined);
     this.publish({ nodes: joined, layout });
-    return { clusterId, nodeId: id, cluster: this.cluster, leaderVersion: this.leaderVersion };
+    return { clusterId, nodeId: id, cluster: this.cluster, leaderVersion: this.release.clusterVersion };
   }
 
   async *#watch(signal: CancelSignal): AsyncGenerator<WatchLayoutResponse> {

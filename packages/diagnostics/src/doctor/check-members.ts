@@ -307,19 +307,10 @@ export function checkVersions({ status, version }: Facts): readonly CheckResult[
   ];
 }
 
-/** Only a server of 0.8.0 can run on an older Node.js. */
-export function checkRuntime({ status, runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
-  const servers = [
-    { name: "the SuperNode", version: superNode.runtimeVersion, node: undefined },
-    ...processes.map(({ node, process }) => ({ name: nameIn(status, node), version: process?.runtimeVersion, node })),
-  ];
-  const faults = servers
-    .filter(({ version }) => version && version.localeCompare("v26.10", "en", { numeric: true }) < 0)
-    .map(({ name, version, node }) =>
-      warning(`${name} runs on Node.js ${version}`, "install Node.js 26.10 or later before you upgrade it", node),
-    );
-  const versions = new Set([runtimeVersion, ...servers.flatMap(({ version }) => version ?? [])]);
-  return faultsOrOk(faults, `Node.js ${[...versions].sort().join(", ")}`);
+export function checkRuntime({ runtimeVersion, superNode, processes }: Facts): readonly CheckResult[] {
+  const ofNodes = processes.flatMap(({ process }) => process?.runtimeVersion ?? []);
+  const versions = new Set([runtimeVersion, superNode.runtimeVersion, ...ofNodes]);
+  return [ok(`Node.js ${[...versions].sort().join(", ")}`)];
 }
 
 const descriptorLimitMin = 4096;

@@ -141,7 +141,6 @@ export const routePermissions = {
 
   "/quorumfs.v1.AdminService/ApplyLayout": operate,
   // The call that it carries is checked like any other.
-  "/quorumfs.v1.AdminService/ChangeIfUnchanged": "each request",
   "/quorumfs.v1.AdminService/CreateBucket": onBucket("s3:CreateBucket"),
   "/quorumfs.v1.AdminService/DeleteBucket": onBucket("s3:DeleteBucket"),
   "/quorumfs.v1.AdminService/GetBucket": { sees: ({ name }) => name },

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { formatLogin, type Login } from "@quorumfs/client";
 import { type Method, QuorumError, silentLog } from "@quorumfs/core";
-import { revisionOf } from "@quorumfs/platform";
 import { AccessServiceService, AdminServiceService } from "@quorumfs/proto";
 import { grpcNetwork, relayHeader } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
@@ -32,12 +31,8 @@ async function command(endpoint: string, ...args: readonly string[]): Promise<st
 }
 
 /** Has a follower relay a request. @returns "done", or the code and the message of the error */
-async function relayed(
-  address: string,
-  who: Login | "plaintext",
-  method: Method<unknown, unknown>,
-  request = method.requestDeserialize(new Uint8Array(0)),
-): Promise<string> {
+async function relayed(address: string, who: Login | "plaintext", method: Method<unknown, unknown>): Promise<string> {
+  const request = method.requestDeserialize(new Uint8Array(0));
   const login = who === "plaintext" ? undefined : who;
   const tls = login && knownAuthority(login.authority, login.certificate);
   const channel = grpcNetwork({ log: silentLog, tls }).connect({
@@ -81,21 +76,6 @@ test("with TLS, a SuperNode joins, relays calls, and stays out once it is remove
   }
   expect(await relayed(follower, { ...login, key: undefined }, listBuckets)).toMatch(/^permission_denied/);
   expect(await relayed(follower, "plaintext", listBuckets)).toContain("accepts only TLS");
-
-  // So has a change with a revision, which a client of 0.8.0 sends inside another call.
-  const { changeIfUnchanged, setJobRate } = AdminServiceService;
-  const change = (who, seen, { path } = setJobRate) => {
-    const request = setJobRate.requestSerialize({ bytesPerSecond: 2 ** 20, ifRevision: revisionOf.jobRate(seen) });
-    return relayed(follower, who, changeIfUnchanged, { path, request });
-  };
-  expect(await change({ ...login, key }, "auto")).toMatch(/^permission_denied: .*reader/);
-  expect(await change({ ...login, key: undefined }, "auto")).toMatch(/^permission_denied/);
-  expect(await change("plaintext", "auto")).toContain("accepts only TLS");
-  expect(await change(login, "auto", listBuckets)).toContain("cannot be called with a revision");
-  expect([await change(login, "auto"), await change(login, "auto")]).toEqual([
-    "done",
-    "precondition_failed: the rate of background jobs was changed meanwhile",
-  ]);
 
   await command(address, "remove", follower);
   expect(await second.ended).toMatchObject({ code: 0 });

@@ -554,8 +554,18 @@ export class ClusterState {
   }
 
   #node(member: Member): Node {
-    const { id, address, zone, capacityBytes, incarnation, version, role, metricsAddress, fileRules, certificateId } =
-      member;
+    const {
+      id,
+      address,
+      zone,
+      capacityBytes,
+      incarnation,
+      version,
+      role,
+      metricsAddress,
+      clusterVersion,
+      certificateId,
+    } = member;
     const observation = this.#observations.get(id);
     return {
       id,
@@ -574,7 +584,7 @@ export class ClusterState {
       load: this.loadOf(id),
       role: roleToWire[role],
       metricsAddress,
-      fileRules,
+      clusterVersion,
       certificateId,
     };
   }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { hostOf, type NodeId, nodeId, oldestClusterVersion } from "@quorumfs/core";
+import { hostOf, isDataNodeTooOld, type NodeId, nodeId, ownClusterVersion } from "@quorumfs/core";
 import { type JoinRequest, NodeRole } from "@quorumfs/proto";
 import { StoredRow } from "./stored-row.js";
 
@@ -44,7 +44,7 @@ export interface Member {
   /** The host:port of its HTTP metrics; empty if it serves none. */
   readonly metricsAddress: string;
   /** The cluster version of its release. */
-  readonly fileRules: number;
+  readonly clusterVersion: number;
   /** Present if it encrypts what it stores. */
   readonly encrypts?: true;
   /** The id in its certificate; empty if it has none, and speaks plaintext. */
@@ -70,8 +70,10 @@ export interface FormerNode {
   readonly lostCertificateId?: string;
 }
 
-export function encodeMember({ storeId, runId, ...rest }: Member): Uint8Array {
-  return Buffer.from(JSON.stringify({ ...rest, storeId: storeId.toHex(), runId: runId.toHex() }));
+/** The row's name for the cluster version is `fileRules`. */
+export function encodeMember({ storeId, runId, clusterVersion, ...rest }: Member): Uint8Array {
+  const row = { ...rest, fileRules: clusterVersion, storeId: storeId.toHex(), runId: runId.toHex() };
+  return Buffer.from(JSON.stringify(row));
 }
 
 /** @throws QuorumError `corrupt` */
@@ -80,6 +82,7 @@ export function decodeMember(bytes: Uint8Array): Member {
   const machine = row.optionalText("machine");
   const host = row.optionalText("host");
   const disk = row.optionalText("disk");
+  const release = { version: row.text("version"), clusterVersion: row.optionalCount("fileRules") };
   return {
     id: nodeId(row.count("id")),
     storeId: row.bytes("storeId"),
@@ -90,15 +93,14 @@ export function decodeMember(bytes: Uint8Array): Member {
     ...(disk !== "" && { disk }),
     capacityBytes: row.count("capacityBytes"),
     incarnation: row.count("incarnation"),
-    version: row.text("version"),
+    version: release.version,
     runId: row.bytes("runId"),
     commits: row.count("commits"),
     role: row.oneOf("role", roles),
     displacedBy: row.count("displacedBy"),
     metricsAddress: row.optionalText("metricsAddress"),
-    // Whatever a member had when all machines were stopped, it can join again only with at least this version.
-    // A member that was older when it last ran is refused until it has been upgraded.
-    fileRules: Math.max(row.optionalCount("fileRules"), oldestClusterVersion),
+    // A member that was too old when it last ran is refused until it has been upgraded, so it holds nobody back.
+    clusterVersion: isDataNodeTooOld(release) ? ownClusterVersion : release.clusterVersion,
     ...(row.optionalFlag("encrypts") && { encrypts: true }),
     certificateId: row.optionalText("certificateId"),
     ...(row.optionalFlag("isRolledBack") && { isRolledBack: true }),
@@ -125,8 +127,18 @@ export function decodeFormer(bytes: Uint8Array): FormerNode {
 
 /** A machine name that the DataNode generated itself does not identify its host; its address does. */
 export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member, "role" | "certificateId">): Member {
-  const { storeId, address, zone, capacityBytes, incarnation, version, runId, commits, metricsAddress, fileRules } =
-    join;
+  const {
+    storeId,
+    address,
+    zone,
+    capacityBytes,
+    incarnation,
+    version,
+    runId,
+    commits,
+    metricsAddress,
+    clusterVersion,
+  } = join;
   const id = nodeId(join.nodeId);
   return {
     id,
@@ -144,7 +156,7 @@ export function memberOf(join: JoinRequest, { role, certificateId }: Pick<Member
     role,
     displacedBy: 0,
     metricsAddress,
-    fileRules,
+    clusterVersion,
     ...(join.encrypts === true && { encrypts: true }),
     certificateId,
   };

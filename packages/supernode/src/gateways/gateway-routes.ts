@@ -1,4 +1,4 @@
-import { isGatewayTooOld, type Route, tooOldError, unaryRoute } from "@quorumfs/core";
+import { isReleaseTooOld, type Route, tooOldError, unaryRoute } from "@quorumfs/core";
 import { AccessServiceService } from "@quorumfs/proto";
 import type { GatewayKeys } from "../access/gateway-keys.js";
 import { gatewayCallerOf } from "../access/key-confirmations.js";
@@ -9,7 +9,7 @@ export function gatewayRoutes(options: ShareLinkOptions & { readonly gateways: G
   const { gatewayList, gateways, keys } = options;
   return [
     unaryRoute(AccessServiceService.reportGateway, async (report, call) => {
-      if (isGatewayTooOld(report)) {
+      if (isReleaseTooOld(report.version)) {
         // Such a gateway ignores this error. So it also loses its keys, and the list tells the operator why.
         const error = tooOldError("it", "permission_denied");
         gateways.refuse(call.peer);

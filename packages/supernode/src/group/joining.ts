@@ -1,11 +1,6 @@
 /** Joins this SuperNode to an existing group. */
 import { type CancelSignal, type Clock, graceMs, type Log, type Network, pause, QuorumError } from "@quorumfs/core";
-import {
-  AdminServiceService,
-  ControlServiceService,
-  type FindLeaderResponse,
-  SuperNodeServiceService,
-} from "@quorumfs/proto";
+import { ControlServiceService, type FindLeaderResponse, SuperNodeServiceService } from "@quorumfs/proto";
 import { LeaderChannel } from "@quorumfs/rpc";
 import type { Newcomer } from "./group.js";
 import { peerConnection } from "./peers.js";
@@ -65,35 +60,11 @@ export async function joinGroup(newcomer: Newcomer, options: JoinOptions): Promi
 /** What the SuperNode at this address reports about itself; undefined if none answers. */
 export async function probe(
   address: string,
-  { network, hasTls }: ConnectionOptions,
+  { network, hasTls, clock }: ConnectionOptions & { readonly clock?: Clock },
 ): Promise<FindLeaderResponse | undefined> {
   const channel = network.connect({ ...peerConnection(hasTls), address });
   return channel
-    .unary(ControlServiceService.findLeader, {}, { timeoutMs: probeTimeoutMs })
+    .unary(ControlServiceService.findLeader, {}, { timeoutMs: probeTimeoutMs + (clock ? graceMs(clock) : 0) })
     .catch(() => undefined)
     .finally(() => channel.close());
-}
-
-/**
- * Whether the SuperNode at this address can share a cluster with this one. A follower does not name its release. But it
- * refuses PlanProtection because it does not lead, whereas one before 0.8.0 does not know the call.
- */
-export async function probeRelease(
-  address: string,
-  options: ConnectionOptions & { readonly clock: Clock },
-): Promise<"fits" | "old" | "silent"> {
-  const timeoutMs = probeTimeoutMs + graceMs(options.clock);
-  const channel = options.network.connect({ ...peerConnection(options.hasTls), address });
-  try {
-    await channel.unary(AdminServiceService.planProtection, { goal: undefined }, { timeoutMs });
-    return "fits";
-  } catch (thrown) {
-    const { code, details } = QuorumError.from(thrown);
-    // Other servers do not know the call either.
-    if (code === "unimplemented") return (await probe(address, options)) ? "old" : "silent";
-    // Only a failure of the connection says whether the call may have run.
-    return details.mayHaveRun === undefined ? "fits" : "silent";
-  } finally {
-    channel.close();
-  }
 }

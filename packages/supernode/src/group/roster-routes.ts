@@ -12,7 +12,7 @@ import {
 } from "@quorumfs/core";
 import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
 import { isLoopback } from "@quorumfs/service/http";
-import { probeRelease } from "./joining.js";
+import { probe } from "./joining.js";
 import type { Roster } from "./roster.js";
 
 export interface RosterRoutesOptions {
@@ -58,12 +58,12 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
         "of its own that all machines can reach",
     );
   }
-  const answer = await probeRelease(address, options);
-  if (answer === "silent") {
+  const answer = await probe(address, options);
+  if (!answer) {
     const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
     throw new QuorumError({ code: "unavailable", message });
   }
-  if (answer === "old") throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
+  if (answer.storeFormat !== undefined) throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
 }
 
 function isLocal(address: string): boolean {

@@ -71,9 +71,3 @@ function auditObstacleOf({ loadOf }: DepartureView, member: Member): string | un
     ? `${name} still has its audit log to hand over`
     : `${name} cannot hand over its audit log: ${handover.obstacle}`;
 }
-
-/** Whether a node's audit log, if it has one, is lost when it leaves. */
-export function takesAuditLog({ id, role }: Member, loadOf: DepartureView["loadOf"]): boolean {
-  const load = loadOf(id);
-  return role === "lost" || (role === "leaving" && load !== undefined && !load.auditHandover);
-}

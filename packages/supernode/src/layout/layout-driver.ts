@@ -27,7 +27,7 @@ import type { Notice } from "../events/event-log.js";
 import { isTakingSnapshot } from "../snapshots/snapshot-list.js";
 import { Absences } from "./absences.js";
 import { type Change, isUnderWay } from "./change.js";
-import { departures, type Departures, takesAuditLog } from "./departures.js";
+import { departures, type Departures } from "./departures.js";
 import type { LayoutChanges } from "./layout-changes.js";
 import { nextStep, type Step } from "./next-step.js";
 import { Obstruction } from "./obstruction.js";
@@ -301,7 +301,7 @@ export class LayoutDriver {
       .filter(({ role }) => role === "leaving" || role === "lost")
       .map((member) => {
         const { id, storeId, role, certificateId } = member;
-        const wasAudited = isAnyAudited(state.buckets) && takesAuditLog(member, (node) => state.loadOf(node));
+        const wasAudited = isAnyAudited(state.buckets) && member.role === "lost";
         return {
           id,
           storeId,

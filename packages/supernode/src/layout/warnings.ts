@@ -16,7 +16,6 @@ import {
 import type { ShardTable } from "@quorumfs/proto";
 import { placementNodes, unitOf } from "../cluster/machines.js";
 import type { Member } from "../cluster/member.js";
-import { takesAuditLog } from "./departures.js";
 import type { Plan, PlanView } from "./plan.js";
 import { placedBucket } from "./protection.js";
 import { shardWarnings } from "./shard-warnings.js";
@@ -168,11 +167,8 @@ function lostNodeWarnings({ members }: Omit<Plan, "warnings">): readonly string[
 
 function auditWarnings({ isAudited, loadOf }: PlanView, { members }: Omit<Plan, "warnings">): readonly string[] {
   return members
-    .filter((member) => (isAudited || loadOf(member.id)?.auditHandover?.isOwed) && takesAuditLog(member, loadOf))
-    .map((member) => {
-      const advice = member.role === "lost" ? "" : "; to keep it, upgrade the node from 0.8.0 first";
-      return `the audit log of ${nodesText([member])} will be lost${advice}`;
-    });
+    .filter(({ id, role }) => role === "lost" && (isAudited || loadOf(id)?.auditHandover?.isOwed))
+    .map((member) => `the audit log of ${nodesText([member])} will be lost`);
 }
 
 function roughSize(bytes: number): string {

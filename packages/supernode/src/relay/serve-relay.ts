@@ -45,7 +45,7 @@ export function serveRelay(stream: RelayStream, carrier: CallContext, routes: re
   });
 }
 
-export function decodeRequest({ method }: Route, message: Uint8Array): unknown {
+function decodeRequest({ method }: Route, message: Uint8Array): unknown {
   try {
     return method.requestDeserialize(message);
   } catch {

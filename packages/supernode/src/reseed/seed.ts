@@ -208,7 +208,7 @@ function memberOf(node: Node, newest: Cluster, memories: readonly NodeMemory[], 
     displacedBy: stored?.displacedBy ?? 0,
     ...(stored?.isExcused && { isExcused: true }),
     metricsAddress: node.metricsAddress,
-    fileRules: node.fileRules,
+    clusterVersion: node.clusterVersion,
     ...(node.encrypts === true && { encrypts: true }),
     certificateId: node.certificateId,
   };

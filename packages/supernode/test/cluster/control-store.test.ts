@@ -23,7 +23,7 @@ const member: Member = {
   role: "leaving",
   displacedBy: 4,
   metricsAddress: "10.0.0.7:7101",
-  fileRules: 10,
+  clusterVersion: 10,
   certificateId: "",
 };
 
@@ -104,6 +104,10 @@ describe("control store", () => {
     expect(buckets).toEqual([bucket]);
   });
 
+  test("stores the cluster version under the name that 0.9.0 reads", () => {
+    expect(JSON.parse(Buffer.from(encodeMember(member)).toString())).toMatchObject({ fileRules: 10 });
+  });
+
   test("decodes a member that was stored without a metrics address", () => {
     const { metricsAddress, ...earlier } = JSON.parse(Buffer.from(encodeMember(member)).toString()) as Record<
       string,
@@ -113,7 +117,7 @@ describe("control store", () => {
     expect(decodeMember(Buffer.from(JSON.stringify(earlier)))).toMatchObject({
       id: 3,
       metricsAddress: "",
-      fileRules: 10,
+      clusterVersion: 10,
       certificateId: "",
     });
   });

@@ -24,7 +24,7 @@ function member(id: number, given: Partial<Member> = {}): Member {
     role: "active",
     displacedBy: 0,
     metricsAddress: "",
-    fileRules: 0,
+    clusterVersion: 0,
     certificateId: "",
     ...given,
   };

@@ -18,7 +18,7 @@ function member(id: number, given: Partial<Member> = {}): Member {
     commits: 0,
     displacedBy: 0,
     metricsAddress: "",
-    fileRules: 1,
+    clusterVersion: 1,
     certificateId: "",
   };
   const said = { address: `host-${id}:7001`, zone: "default", capacityBytes: 1000, incarnation: 1, version: "" };

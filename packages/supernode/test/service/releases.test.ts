@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "@jest/globals";
-import { refused, unaryRoute } from "@quorumfs/core";
+import { unaryRoute } from "@quorumfs/core";
 import {
   AccessServiceService,
   AdminServiceService,
@@ -22,8 +22,9 @@ beforeEach(async () => {
 
 afterEach(() => fixture.stop());
 
-const joinAs = (node, fileRules, version) => node.join({ fileRules, version, incarnation: (node.incarnation += 1) });
-const versions = async () => (await fixture.cluster()).nodes.map(({ fileRules }) => fileRules);
+const joinAs = (node, clusterVersion, version) =>
+  node.join({ clusterVersion, version, incarnation: (node.incarnation += 1) });
+const versions = async () => (await fixture.cluster()).nodes.map(({ clusterVersion }) => clusterVersion);
 const set = (change) =>
   Promise.all([
     fixture.channel.unary(
@@ -34,21 +35,25 @@ const set = (change) =>
     fixture.clock.advance(5000),
   ]);
 
-test("a DataNode of 0.8.0 joins, and an older one is told the way forward, although it is a member", async () => {
-  await joinAs(fixture.node(2), 10, "0.8.0");
+test("a DataNode of 0.9.0 joins, and an older one is told the way forward, although it is a member", async () => {
+  await joinAs(fixture.node(2), 10, "0.9.0");
   const refusal = { code: "permission_denied", message: expect.stringContaining(wayForward) };
-  await expect(joinAs(fixture.node(3), 9, "0.7.0")).rejects.toMatchObject(refusal);
+  await expect(joinAs(fixture.node(3), 10, "0.8.0")).rejects.toMatchObject(refusal);
   await expect(joinAs(fixture.node(3), 0, "0.1.0")).rejects.toMatchObject(refusal);
-  expect(await versions()).toEqual([10, 10, 10]);
+  expect(await versions()).toEqual([11, 10, 11]);
 });
 
-test.each([0, 9])("members that had version %i when all machines stopped hold nothing back", async (fileRules) => {
+test.each([
+  ["0.1.0", 0, 11],
+  ["0.8.0", 10, 11],
+  ["0.9.0", 10, 10],
+])("members that last ran %s with cluster version %i count as having %i", async (version, clusterVersion, counted) => {
   const store = ControlStore.peek(fixture.disk, ControlStore.identityOn(fixture.disk));
-  await store.record(store.read().members.map((member) => ({ ...member, fileRules })));
+  await store.record(store.read().members.map((member) => ({ ...member, version, clusterVersion })));
   fixture.replaceDisk(fixture.backUp());
   await fixture.restart();
-  await joinAs(fixture.node(1), 10, "0.8.0");
-  expect(await versions()).toEqual([10, 10, 10]);
+  await joinAs(fixture.node(1), 10, "0.9.0");
+  expect(await versions()).toEqual([10, counted, counted]);
 });
 
 test("a gateway that would ignore policies loses its keys, and is told the way forward", async () => {
@@ -66,7 +71,7 @@ test("a gateway that would ignore policies loses its keys, and is told the way f
   await today.return();
 });
 
-test("a gateway that reports a release before 0.8.0 loses its keys, and is listed with the way forward", async () => {
+test("a gateway that reports a release before 0.9.0 loses its keys, and is listed with the way forward", async () => {
   const { createAccessKey, listGateways, reportGateway, watchAccessKeys } = AccessServiceService;
   const create = (name) =>
     fixture.channel.unary(createAccessKey, CreateAccessKeyRequest.fromPartial({ name, rules: ["all:*"] }), {});
@@ -75,12 +80,12 @@ test("a gateway that reports a release before 0.8.0 loses its keys, and is liste
   const fault = async () => (await fixture.channel.unary(listGateways, {}, {})).gateways[0].fault;
   const watch = fixture.channel.serverStream(watchAccessKeys, { knowsPolicies: true }, {})[Symbol.asyncIterator]();
   await watch.next();
-  await report("0.8.0");
+  await report("0.9.0");
   await create("app");
   const { keys, revision } = (await watch.next()).value;
   expect(keys).toHaveLength(1);
 
-  await expect(report("0.7.0")).rejects.toThrow(wayForward);
+  await expect(report("0.8.0")).rejects.toThrow(wayForward);
   expect((await watch.next()).value).toMatchObject({ keys: [], revision: revision + 1 });
   await expect(watch.next()).rejects.toThrow(wayForward);
   expect(await fault()).toContain(wayForward);
@@ -93,11 +98,9 @@ const joinGroupWith = async (routes) => {
   return fixture.channel.unary(SuperNodeServiceService.joinGroup, { id: 7, address, spare: false }, {});
 };
 
-test("a SuperNode before 0.8.0 is told the way forward", async () => {
+test("a SuperNode before 0.9.0 is told the way forward", async () => {
   const routes = [
-    unaryRoute(ControlServiceService.findLeader, async () => FindLeaderResponse.create()),
-    // It knows the calls that came with 0.7.0.
-    unaryRoute(AccessServiceService.compareWrite, () => Promise.reject(refused("it does not lead"))),
+    unaryRoute(ControlServiceService.findLeader, async () => FindLeaderResponse.create({ storeFormat: 9 })),
   ];
   await expect(joinGroupWith(routes)).rejects.toThrow(wayForward);
 });

@@ -140,7 +140,7 @@ export class FakeDataNode {
         commits: this.commits,
         revision: this.cluster?.revision ?? 0,
         metricsAddress: "",
-        fileRules: ownClusterVersion,
+        clusterVersion: ownClusterVersion,
         ...this.says,
         ...given,
       },

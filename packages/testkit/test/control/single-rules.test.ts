@@ -93,14 +93,16 @@ const rules = [
     },
   },
   {
-    name: "a DataNode of 0.7.0 is too old",
-    without: { file: "core/src/cluster-version.ts", find: "fileRules < oldestClusterVersion", replace: "false" },
-    holds: ({ isDataNodeTooOld }) => isDataNodeTooOld({ fileRules: 9 }) && !isDataNodeTooOld({ fileRules: 10 }),
+    name: "a DataNode of 0.8.0 is too old, although it has the cluster version of 0.9.0",
+    without: { file: "core/src/cluster-version.ts", find: "< ownClusterVersion", replace: "< 10" },
+    holds: ({ isDataNodeTooOld }) =>
+      isDataNodeTooOld({ clusterVersion: 10, version: "0.8.0" }) &&
+      !isDataNodeTooOld({ clusterVersion: 10, version: "0.9.0" }),
   },
   {
-    name: "a gateway of 0.7.0 is too old",
-    without: { file: "core/src/cluster-version.ts", find: "[0-7]", replace: "[0-6]" },
-    holds: ({ isGatewayTooOld }) => isGatewayTooOld({ version: "0.7.0" }) && !isGatewayTooOld({ version: "0.8.0" }),
+    name: "a gateway or leader of 0.8.0 is too old",
+    without: { file: "core/src/cluster-version.ts", find: "[0-8]", replace: "[0-7]" },
+    holds: ({ isReleaseTooOld }) => isReleaseTooOld("0.8.0") && !["0.9.0", "0.10.0"].some(isReleaseTooOld),
   },
   {
     name: "an old gateway is refused, but no other on its machine",

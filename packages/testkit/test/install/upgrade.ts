@@ -20,7 +20,7 @@ import { repository } from "./manual/blocks.js";
 import { ServerMachine } from "./server-machine.js";
 import { commandTimeoutMs, timeoutMs } from "./shell.js";
 
-const release = "3dc833722";
+const release = "b0d111745";
 const hosts = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
 const objectLock = { defaultRetention: { mode: "compliance", days: 30 } };
 const ready = /^ready /m;
@@ -99,8 +99,8 @@ function scenario(installation: Installation): void {
     await inSync();
   });
 
-  /** Restarts each machine with each of these, while requests take turns among the others, as behind a load balancer. */
-  async function restartUnderLoad(name: string, ...starts: readonly (readonly [string, ...string[]])[]): Promise<void> {
+  /** Restarts each machine with the package in `to`, while requests take turns among the others, as behind a load balancer. */
+  async function restartUnderLoad(name: string, to: string): Promise<void> {
     let [inService, turn] = [machines, 0];
     const next = () => gatewayOf(inService[(turn += 1) % inService.length]);
     load.add(name, { put: (path, content) => next().put(path, content), get: (path) => next().get(path) });
@@ -108,10 +108,8 @@ function scenario(installation: Installation): void {
       inService = machines.filter((other) => other !== machine);
       await load.progress();
       await quorumfs(`node may-stop ${hosts[machines.indexOf(machine)]} --wait --timeout 4m`);
-      for (const start of starts) {
-        await machine.stop();
-        await machine.start(...start).said(ready);
-      }
+      await machine.stop();
+      await machine.start(to).said(ready);
       inService = machines;
     }
     await inSync();
@@ -122,7 +120,7 @@ function scenario(installation: Installation): void {
 
   step("they upgrade one by one, and no S3 request fails", async () => {
     root = installation.package;
-    await restartUnderLoad("s3", [root]);
+    await restartUnderLoad("s3", root);
     expect((await client.nodes()).map(({ version }) => version)).toEqual(hosts.map(installedVersion));
   });
 
@@ -159,8 +157,7 @@ function scenario(installation: Installation): void {
   step("they go back to the release and upgrade again, and keep every file, a copy and a revocation", async () => {
     const key = await client.keys.create("leaked", { allow: ["read:files"] });
     await client.keys.revoke("leaked");
-    const goBack = async () =>
-      restartUnderLoad("back", [root, "--no-link-copies"], [join((await released()).path, "release")]);
+    const goBack = async () => restartUnderLoad("back", join((await released()).path, "release"));
     const upgrade = async () => {
       await Promise.all(machines.map((machine) => machine.stop()));
       await Promise.all(machines.map((machine) => machine.start(root).said(ready)));

@@ -117,8 +117,7 @@ export class Handover {
         return id;
       } catch (thrown) {
         if (signal.aborted) throw thrown;
-        const { code, message } = QuorumError.from(thrown);
-        reason = `${store.view.nameOf(id)}: ${code === "unimplemented" ? "it runs 0.8.0; upgrade it" : message}`;
+        reason = `${store.view.nameOf(id)}: ${QuorumError.from(thrown).message}`;
       }
     }
     throw unavailable(reason);

@@ -271,7 +271,7 @@ function clusterWith(state: NodeState, revision: number): Cluster {
       version: "",
       role: NodeRole.NODE_ROLE_ACTIVE,
       metricsAddress: "",
-      fileRules: 1,
+      clusterVersion: 1,
       certificateId: "",
     },
   ];

@@ -81,7 +81,7 @@ export function clusterOf(nodes: number, down: readonly number[] = []): { view: 
       version: "",
       role: NodeRole.NODE_ROLE_ACTIVE,
       metricsAddress: "",
-      fileRules: 1,
+      clusterVersion: 1,
       certificateId: "",
     })),
     buckets: [

@@ -212,7 +212,7 @@ function memberOf(id: number): Cluster["nodes"][number] {
     version: "test",
     role: NodeRole.NODE_ROLE_ACTIVE,
     metricsAddress: "",
-    fileRules: 1,
+    clusterVersion: 1,
     certificateId: "",
   };
 }

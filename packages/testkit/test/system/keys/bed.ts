@@ -32,7 +32,7 @@ export async function keyBed(site: Disaster) {
 
   async function report(address: string, lines): Promise<void> {
     const versions = lines.map(({ name, version }) => ({ key: name, version, isHeld: true, isNeeded: false }));
-    const about = { address, url: `http://${address}`, version: "0.8.0", usedKeys: [], stopping: false };
+    const about = { address, url: `http://${address}`, version: "0.9.0", usedKeys: [], stopping: false };
     const heldKeys = { round: 0, source: "file", versions };
     const send = () => fs.gateways.report({ ...about, heldKeys }, { onKeysRound: (round) => (heldKeys.round = round) });
     const repeat = () => clock.after(200, () => void send().then(repeat, repeat));

@@ -442,7 +442,7 @@ export interface ReportGatewayRequest {
   viewRevision?:
     | number
     | undefined;
-  /** Tells the processes of a gateway apart, if it has several. */
+  /** Tells apart the processes of a gateway of 0.9.0, which may have several. */
   processId?: number | undefined;
 }
 

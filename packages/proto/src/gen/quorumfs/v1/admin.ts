@@ -448,16 +448,6 @@ export interface SetJobRateRequest {
 export interface SetJobRateResponse {
 }
 
-export interface ChangeIfUnchangedRequest {
-  /** Such as `/quorumfs.v1.AccessService/SetAccessKey`. */
-  path: string;
-  request: Uint8Array;
-}
-
-export interface ChangeIfUnchangedResponse {
-  response: Uint8Array;
-}
-
 export interface ListNodesRequest {
 }
 
@@ -4763,128 +4753,6 @@ export const SetJobRateResponse: MessageFns<SetJobRateResponse> = {
   },
 };
 
-function createBaseChangeIfUnchangedRequest(): ChangeIfUnchangedRequest {
-  return { path: "", request: noBytes };
-}
-
-export const ChangeIfUnchangedRequest: MessageFns<ChangeIfUnchangedRequest> = {
-  encode(message: ChangeIfUnchangedRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
-    if (message.path !== "") {
-      writer.uint32(10).string(message.path);
-    }
-    if (message.request.length !== 0) {
-      writer.uint32(18).bytes(message.request);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ChangeIfUnchangedRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseChangeIfUnchangedRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.path = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.request = reader.bytes();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  create(base?: DeepPartial<ChangeIfUnchangedRequest>): ChangeIfUnchangedRequest {
-    return ChangeIfUnchangedRequest.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<ChangeIfUnchangedRequest>): ChangeIfUnchangedRequest {
-    const message = createBaseChangeIfUnchangedRequest();
-    message.path = object.path ?? "";
-    message.request = object.request ?? noBytes;
-    return message;
-  },
-};
-
-function createBaseChangeIfUnchangedResponse(): ChangeIfUnchangedResponse {
-  return { response: noBytes };
-}
-
-export const ChangeIfUnchangedResponse: MessageFns<ChangeIfUnchangedResponse> = {
-  encode(message: ChangeIfUnchangedResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
-    if (message.response.length !== 0) {
-      writer.uint32(10).bytes(message.response);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): ChangeIfUnchangedResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseChangeIfUnchangedResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.response = reader.bytes();
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-
-  create(base?: DeepPartial<ChangeIfUnchangedResponse>): ChangeIfUnchangedResponse {
-    return ChangeIfUnchangedResponse.fromPartial(base ?? {});
-  },
-  fromPartial(object: DeepPartial<ChangeIfUnchangedResponse>): ChangeIfUnchangedResponse {
-    const message = createBaseChangeIfUnchangedResponse();
-    message.response = object.response ?? noBytes;
-    return message;
-  },
-};
-
 function createBaseListNodesRequest(): ListNodesRequest {
   return {};
 }
@@ -8067,18 +7935,6 @@ export const AdminServiceService = {
     responseSerialize: (value: SetJobRateResponse): Buffer => asBuffer(SetJobRateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetJobRateResponse => SetJobRateResponse.decode(value),
   },
-  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
-  changeIfUnchanged: {
-    path: "/quorumfs.v1.AdminService/ChangeIfUnchanged" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: ChangeIfUnchangedRequest): Buffer =>
-      asBuffer(ChangeIfUnchangedRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): ChangeIfUnchangedRequest => ChangeIfUnchangedRequest.decode(value),
-    responseSerialize: (value: ChangeIfUnchangedResponse): Buffer =>
-      asBuffer(ChangeIfUnchangedResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): ChangeIfUnchangedResponse => ChangeIfUnchangedResponse.decode(value),
-  },
   listNodes: {
     path: "/quorumfs.v1.AdminService/ListNodes" as const,
     requestStream: false as const,
@@ -8255,8 +8111,6 @@ export interface AdminServiceServer extends UntypedServiceImplementation {
   setNotificationTarget: handleUnaryCall<SetNotificationTargetRequest, SetNotificationTargetResponse>;
   /** Sets Cluster.job_bytes_per_second. Idempotent. */
   setJobRate: handleUnaryCall<SetJobRateRequest, SetJobRateResponse>;
-  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
-  changeIfUnchanged: handleUnaryCall<ChangeIfUnchangedRequest, ChangeIfUnchangedResponse>;
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /** The share of each node, and the change that is under way. */
@@ -8585,22 +8439,6 @@ export interface AdminServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetJobRateResponse) => void,
-  ): ClientUnaryCall;
-  /** Carries a call whose request has the text `if_revision`. Only the clients of 0.8.0 use it. */
-  changeIfUnchanged(
-    request: ChangeIfUnchangedRequest,
-    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
-  ): ClientUnaryCall;
-  changeIfUnchanged(
-    request: ChangeIfUnchangedRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
-  ): ClientUnaryCall;
-  changeIfUnchanged(
-    request: ChangeIfUnchangedRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: ChangeIfUnchangedResponse) => void,
   ): ClientUnaryCall;
   listNodes(
     request: ListNodesRequest,

@@ -178,7 +178,7 @@ export interface JoinRequest {
   /** host:port of its HTTP metrics endpoint; empty means that it has none. */
   metricsAddress: string;
   /** The cluster version of the node's release; see PROTOCOL.md, "Releases". */
-  fileRules: number;
+  clusterVersion: number;
   /** DataNodes with the same machine name never hold the same partition. Absent means that the node has none. */
   machine?:
     | string
@@ -236,7 +236,7 @@ export interface JoinResponse {
   cannotVouch?:
     | boolean
     | undefined;
-  /** The cluster version of the SuperNode's release. Absent before 0.8.0. */
+  /** The cluster version of the SuperNode's release. */
   leaderVersion?: number | undefined;
 }
 
@@ -276,10 +276,7 @@ export interface Load {
     | QuarantineUsage
     | undefined;
   /** Absent means that the node has no metadata directory, so the disk figures above cover its records too. */
-  metadata?:
-    | MetadataSpace
-    | undefined;
-  /** Absent from a node of 0.8.0, which leaves the cluster with its audit log. */
+  metadata?: MetadataSpace | undefined;
   auditHandover?: AuditHandover | undefined;
 }
 
@@ -459,8 +456,8 @@ export interface Node {
   role: NodeRole;
   /** host:port of its HTTP metrics endpoint; empty means that it has none. */
   metricsAddress: string;
-  /** See JoinRequest.file_rules. */
-  fileRules: number;
+  /** See JoinRequest.cluster_version. */
+  clusterVersion: number;
   /** The id in its certificate, which implies that it uses TLS; empty means that it has no certificate. */
   certificateId: string;
   /** Shared by the DataNodes of one machine. Absent means that the node has no machine name. */
@@ -808,7 +805,7 @@ function createBaseJoinRequest(): JoinRequest {
     commits: 0,
     revision: 0,
     metricsAddress: "",
-    fileRules: 0,
+    clusterVersion: 0,
     machine: undefined,
     processes: undefined,
     machineGenerated: undefined,
@@ -864,8 +861,8 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     if (message.metricsAddress !== "") {
       writer.uint32(106).string(message.metricsAddress);
     }
-    if (message.fileRules !== 0) {
-      writer.uint32(112).uint32(message.fileRules);
+    if (message.clusterVersion !== 0) {
+      writer.uint32(112).uint32(message.clusterVersion);
     }
     if (message.machine !== undefined) {
       writer.uint32(122).string(message.machine);
@@ -1025,7 +1022,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
               break;
             }
 
-            message.fileRules = reader.uint32();
+            message.clusterVersion = reader.uint32();
             continue;
           }
           case 15: {
@@ -1146,7 +1143,7 @@ export const JoinRequest: MessageFns<JoinRequest> = {
     message.commits = object.commits ?? 0;
     message.revision = object.revision ?? 0;
     message.metricsAddress = object.metricsAddress ?? "";
-    message.fileRules = object.fileRules ?? 0;
+    message.clusterVersion = object.clusterVersion ?? 0;
     message.machine = object.machine ?? undefined;
     message.processes = object.processes ?? undefined;
     message.machineGenerated = object.machineGenerated ?? undefined;
@@ -2775,7 +2772,7 @@ function createBaseNode(): Node {
     version: "",
     role: 0,
     metricsAddress: "",
-    fileRules: 0,
+    clusterVersion: 0,
     certificateId: "",
     machine: undefined,
     host: undefined,
@@ -2821,8 +2818,8 @@ export const Node: MessageFns<Node> = {
     if (message.metricsAddress !== "") {
       writer.uint32(90).string(message.metricsAddress);
     }
-    if (message.fileRules !== 0) {
-      writer.uint32(96).uint32(message.fileRules);
+    if (message.clusterVersion !== 0) {
+      writer.uint32(96).uint32(message.clusterVersion);
     }
     if (message.certificateId !== "") {
       writer.uint32(106).string(message.certificateId);
@@ -2954,7 +2951,7 @@ export const Node: MessageFns<Node> = {
               break;
             }
 
-            message.fileRules = reader.uint32();
+            message.clusterVersion = reader.uint32();
             continue;
           }
           case 13: {
@@ -3041,7 +3038,7 @@ export const Node: MessageFns<Node> = {
     message.version = object.version ?? "";
     message.role = object.role ?? 0;
     message.metricsAddress = object.metricsAddress ?? "";
-    message.fileRules = object.fileRules ?? 0;
+    message.clusterVersion = object.clusterVersion ?? 0;
     message.certificateId = object.certificateId ?? "";
     message.machine = object.machine ?? undefined;
     message.host = object.host ?? undefined;

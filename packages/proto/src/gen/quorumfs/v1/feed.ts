@@ -100,7 +100,7 @@ export interface ReadChangesRequest {
   takesGaps?:
     | boolean
     | undefined;
-  /** In a versioned bucket, reports each logged version and delete marker that still exists. 0.8.0 ignores it. */
+  /** In a versioned bucket, reports each logged version and delete marker that still exists. */
   everyVersion?:
     | boolean
     | undefined;

@@ -205,10 +205,7 @@ export interface RangeReadRequest {
   takesSharedVotes?:
     | boolean
     | undefined;
-  /**
-   * The sender lists delete markers too, so a group may end at one as it does at a live file. A node that ignores this
-   * only returns more records.
-   */
+  /** The sender lists delete markers too, so a group may end at one as it does at a live file. */
   withMarkers?:
     | boolean
     | undefined;

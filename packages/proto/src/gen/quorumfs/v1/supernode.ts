@@ -46,6 +46,10 @@ export interface FindLeaderResponse {
   leads: boolean;
   /** Grows with every change of leader within a generation. */
   term: number;
+  /** Only a release before 0.9.0 sets it, which is how a leader knows to refuse such a SuperNode. */
+  storeFormat?:
+    | number
+    | undefined;
   /** Its store was an old copy, so it has given up its vote, and waits for a leader to admit it again. */
   rejoining?:
     | boolean
@@ -434,7 +438,15 @@ export const FindLeaderRequest: MessageFns<FindLeaderRequest> = {
 };
 
 function createBaseFindLeaderResponse(): FindLeaderResponse {
-  return { clusterId: "", superNodes: undefined, leads: false, term: 0, rejoining: undefined, relayedTerm: undefined };
+  return {
+    clusterId: "",
+    superNodes: undefined,
+    leads: false,
+    term: 0,
+    storeFormat: undefined,
+    rejoining: undefined,
+    relayedTerm: undefined,
+  };
 }
 
 export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
@@ -450,6 +462,9 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
     }
     if (message.term !== 0) {
       writer.uint32(32).uint64(message.term);
+    }
+    if (message.storeFormat !== undefined) {
+      writer.uint32(40).uint32(message.storeFormat);
     }
     if (message.rejoining !== undefined) {
       writer.uint32(640).bool(message.rejoining);
@@ -505,6 +520,14 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
             message.term = reader.safeUint64();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.storeFormat = reader.uint32();
+            continue;
+          }
           case 80: {
             if (tag !== 640) {
               break;
@@ -544,6 +567,7 @@ export const FindLeaderResponse: MessageFns<FindLeaderResponse> = {
       : undefined;
     message.leads = object.leads ?? false;
     message.term = object.term ?? 0;
+    message.storeFormat = object.storeFormat ?? undefined;
     message.rejoining = object.rejoining ?? undefined;
     message.relayedTerm = object.relayedTerm ?? undefined;
     return message;
