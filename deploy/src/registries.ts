@@ -61,8 +61,7 @@ function superNodeRegistry(): Registry {
 function s3Registry(): Registry {
   const metrics = new Metrics();
   gatewayMetrics(metrics, () => undefined);
-  const served =
-    "At `/metrics` of each gateway's `metrics-port`. With several `processes`, each series has a label `worker`.";
+  const served = "At `/metrics` of each gateway's `metrics-port`.";
   return { title: "S3 gateway", served, metrics: metrics.list() };
 }
 

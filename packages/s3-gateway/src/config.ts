@@ -130,7 +130,6 @@ function checkDomain(domain: string): string {
 }
 
 const superNodeDefault = "127.0.0.1:7000";
-const processesMax = 64;
 const threadsMax = 64;
 /** Not 9100, which node_exporter uses on most machines and would be scraped instead. */
 const metricsPortDefault = 7180;
@@ -200,7 +199,6 @@ export const flags = {
     defaultDescription: "none",
     describe: "URL or :PORT of the console, to which a browser that opens the S3 port is sent",
   },
-  processes: { type: "number", default: 1, describe: "Processes that share the port, in place of --s3-threads" },
   "s3-threads": {
     type: "string",
     default: "auto",
@@ -313,7 +311,6 @@ export interface BinaryConfig extends LogConfig {
   readonly gateway: S3GatewayConfig;
   readonly endpoints: readonly string[];
   readonly tls: GatewayTlsSettings;
-  readonly processes: number;
   readonly threads: number | "auto";
   readonly pinWrites: boolean;
   readonly chunkCache: ChunkCacheOptions | undefined;
@@ -326,8 +323,6 @@ export interface BinaryConfig extends LogConfig {
 
 /** @throws QuorumError `invalid_argument` */
 export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
-  const { processes } = values;
-  requireWholeNumber("--processes", processes, { max: processesMax });
   const anyPortDoes = values["metrics-port"] === "";
   const metricsPort = anyPortDoes ? metricsPortDefault : parsePortOrOff("--metrics-port", values["metrics-port"]);
   const websitePort = parsePortOrOff("--website-port", values["website-port"]);
@@ -362,8 +357,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       directory: values["tls-cert-dir"],
       names: parseTlsNames(values["tls-name"]),
     },
-    processes,
-    threads: threadsOf(values["s3-threads"], processes),
+    threads: threadsOf(values["s3-threads"]),
     pinWrites: values["pin-writes"],
     chunkCache: chunkCacheOf(values),
     metrics: metricsPort === undefined ? undefined : { host: values["metrics-host"], port: metricsPort, anyPortDoes },
@@ -375,13 +369,12 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
 }
 
 /** @throws QuorumError `invalid_argument` */
-export function threadsOf(text: string, processes: number): number | "auto" {
+export function threadsOf(text: string): number | "auto" {
   if (text === "auto") return text;
   const threads = Number(text);
   if (!Number.isInteger(threads) || threads < 1 || threads > threadsMax) {
     throw invalidArgument(`--s3-threads must be auto or a whole number from 1 to ${threadsMax}, got ${text}`);
   }
-  if (threads > 1 && processes > 1) throw invalidArgument("--s3-threads cannot be combined with several S3 processes");
   return threads;
 }
 

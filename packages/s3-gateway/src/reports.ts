@@ -12,7 +12,6 @@ import {
   routineOf,
 } from "@quorumfs/core";
 import { installedVersion } from "@quorumfs/platform";
-import { workerId } from "./adapters/worker-processes.js";
 import type { BucketChange } from "./buckets/bucket-names.js";
 import type { S3GatewayConfig } from "./config.js";
 import type { KeyWatch } from "./encryption/key-watch.js";
@@ -131,7 +130,7 @@ export class Reports {
     try {
       const report = { ...identity, usedKeys, stopping, fault, keyServiceFault, heldKeys: this.#heldKeys };
       await fs.gateways.report(
-        { ...report, viewRevision: this.#viewRevision, processId: workerId },
+        { ...report, viewRevision: this.#viewRevision },
         { timeoutMs, onKeysRound: (round) => (this.#keysRound = round) },
       );
     } catch (thrown) {

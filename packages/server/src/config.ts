@@ -173,13 +173,11 @@ export function serverConfigOf(values: ServerValues, machine: Machine, minio?: M
       "with several machines, each needs --data-dir: a lasting directory that is on none of its drives",
     );
   }
-  const hasSeveralProcesses = disks.length > 0 || Boolean(values["processes"]) || values["s3-processes"] !== 1;
+  const hasSeveralProcesses = disks.length > 0 || Boolean(values["processes"]);
   if (values["one-process"] && hasSeveralProcesses) {
-    throw invalidArgument(
-      "--one-process cannot be combined with several drives, --disks, --processes or --s3-processes",
-    );
+    throw invalidArgument("--one-process cannot be combined with several drives, --disks or --processes");
   }
-  const s3Threads = threadsOf((values["s3-threads"] as string | undefined) ?? "auto", values["s3-processes"]);
+  const s3Threads = threadsOf((values["s3-threads"] as string | undefined) ?? "auto");
   if (values["one-process"] && s3Threads !== "auto" && s3Threads > 1)
     throw invalidArgument("--one-process runs all roles on one thread, and cannot be combined with --s3-threads");
   const s3Port = checkPort("--s3-port", values["s3-port"], 0);
@@ -192,7 +190,6 @@ export function serverConfigOf(values: ServerValues, machine: Machine, minio?: M
     isSuperNode: superNodes.includes(self),
     oneProcess: values["one-process"],
     hasProcesses: Boolean(values["processes"]),
-    s3Processes: values["s3-processes"],
     dataDirectory,
     metadataDirectory: values["metadata-dir"] as string | undefined,
     disks,

@@ -38,10 +38,9 @@ export const ownFlags = {
       "First port; the ports up to 180 above it move with it. A second server with MinIO's command finds a free one",
   },
   "s3-port": { type: "number", default: 9000, describe: "Port for S3 clients" },
-  "s3-processes": { type: "number", default: 1, describe: "Processes that serve S3, in place of --s3-threads" },
   "one-process": {
     type: "boolean",
-    defaultDescription: "on a single machine without --disks, --processes and --s3-processes",
+    defaultDescription: "on a single machine without --disks and --processes",
     describe: "Run all roles on one thread, which needs less memory and CPU time; a disk that hangs can stop them all",
   },
   "data-dir": { type: "string", default: "data/server", describe: "Directory for everything that is not on --disks" },
@@ -101,10 +100,8 @@ const managedFlags: ReadonlySet<string> = new Set([
   ...["console-url", "console-join-command", "beside", "survive-implied", "also-host"],
 ]);
 
-function withoutManagedFlags(all: Settings, ...alsoExcluded: readonly string[]): Settings {
-  return Object.fromEntries(
-    Object.entries(all).filter(([name]) => !managedFlags.has(name) && !alsoExcluded.includes(name)),
-  );
+function withoutManagedFlags(all: Settings): Settings {
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !managedFlags.has(name)));
 }
 
 export type Role = "supernode" | "datanode" | "s3";
@@ -113,7 +110,7 @@ export type Role = "supernode" | "datanode" | "s3";
 export const passedFlags: Readonly<Record<Role, Settings>> = {
   supernode: withoutManagedFlags({ ...superNodeFlags, ...consoleFlags }),
   datanode: withoutManagedFlags(dataNodeFlags),
-  s3: withoutManagedFlags(gatewayFlags, "processes"),
+  s3: withoutManagedFlags(gatewayFlags),
 };
 
 export const flags = { ...ownFlags, ...passedFlags.datanode, ...passedFlags.s3, ...passedFlags.supernode };

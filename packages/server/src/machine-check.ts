@@ -55,7 +55,7 @@ export class MachineCheck {
       this.#roles.obstacle ??
       (await readinessObstacle(cluster, status, own)) ??
       peerObstacle(status, config.self, clock.wallMs()) ??
-      (await this.#gatewayProcesses()) ??
+      (await this.gateway()) ??
       // A role may have failed in the meantime.
       this.#roles.obstacle
     );
@@ -73,13 +73,6 @@ export class MachineCheck {
     const fault = await this.#options.askGateway({ host: minio?.s3Host ?? listen, port: s3Port });
     this.isGatewayLockedOut = fault?.code === "locked_out";
     return fault && `its S3 gateway: ${fault.reason}`;
-  }
-
-  /** Each process probes the cluster for itself, and they take turns with the connections to their port. */
-  async #gatewayProcesses(): Promise<Obstacle> {
-    let obstacle = await this.gateway();
-    for (let asked = 1; asked < this.#options.config.s3Processes; asked += 1) obstacle ??= await this.gateway();
-    return obstacle;
   }
 
   /** How many of its disks may fail. */

@@ -36,7 +36,6 @@ export interface MachineSettings {
   readonly oneProcess: boolean | undefined;
   /** Whether `--processes` was given. */
   readonly hasProcesses: boolean;
-  readonly s3Processes: number;
   readonly dataDirectory: string;
   readonly metadataDirectory?: string | undefined;
   readonly disks: readonly string[];
@@ -76,11 +75,11 @@ export function planMachine(settings: MachineSettings, facts: MachineFacts): rea
 }
 
 function placeOf(role: Role, settings: MachineSettings, facts: MachineFacts): Place {
-  const { isAlone, oneProcess, hasProcesses, s3Processes, dataDirectory, metadataDirectory, disks } = settings;
+  const { isAlone, oneProcess, hasProcesses, dataDirectory, metadataDirectory, disks } = settings;
   if (role === "datanode" && (disks.length > 0 || hasProcesses || facts.hasSeveralStores)) return "children";
   if (oneProcess !== undefined) return oneProcess ? "here" : "child";
-  // These flags ask for more cores.
-  if (hasProcesses || s3Processes !== 1) return "child";
+  // This flag asks for more cores.
+  if (hasProcesses) return "child";
   // The server writes copies to each disk, on the pool, and uses its own directory with blocking calls.
   if (disks.some((disk) => !facts.hasLargePool || isWithin(dataDirectory, disk))) return "child";
   // If the data directory hangs, only a gateway with other machines to turn to can go on.

@@ -67,7 +67,6 @@ export function gatewaySettings(config: ServerConfig): Partial<FlagValues<typeof
     host: minio?.s3Host ?? listen,
     "also-host": minio ? otherS3HostsOf(minio) : [],
     port: config.s3Port,
-    processes: config.s3Processes,
     endpoint: [...endpointsOf(config)],
     "console-url": consoleUrlOf(config, consolePortOf(config)),
     "socket-dir": join(config.dataDirectory, "sockets"),

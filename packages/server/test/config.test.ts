@@ -74,7 +74,6 @@ test.each([
   ["", { hasSeveralStores: true }, "here children here"],
   ["--no-one-process", {}, "child child child"],
   ["--processes 2", {}, "child children child"],
-  ["--s3-processes 2", {}, "child child child"],
   ["--disks a,b,c,d", {}, "here children here"],
   ["--disks a,b,c,d", { isMemoryScarce: true }, "here children here"],
   ["--disks a,b,c,d", { hasLargePool: false }, "child children child"],
@@ -140,7 +139,7 @@ test("each process gets the settings that are meant for it, and no secret is pri
     s3: ["--allow-http=true", "--domain=a", "--domain=b"],
   });
   expect(dataNodeSettings(config)).toMatchObject({ processes: "2", "direct-io": false });
-  expect(gatewaySettings(config)).toMatchObject({ processes: 1, "allow-http": true, domain: ["a", "b"] });
+  expect(gatewaySettings(config)).toMatchObject({ "allow-http": true, domain: ["a", "b"] });
   expect(JSON.stringify(config)).not.toContain("not-to-be-printed");
 });
 

@@ -82,21 +82,6 @@ test("a new machine starts its roles side by side, and gets ready without waitin
   ]);
 });
 
-test("with several gateway processes, it is ready only when each of them is", async () => {
-  const { server, clock, steps, world } = machine({ "s3-processes": 2 });
-  const faults = [undefined, { code: "no_quorum", reason: "too few DataNodes answer" }];
-  let connections = 0;
-  Object.defineProperty(world, "gatewayFault", { get: () => faults[connections++ % faults.length] });
-  void server.run();
-  await clock.advance(3000);
-  expect(await server.waitingFor()).toBe("its S3 gateway: too few DataNodes answer");
-  expect(steps).not.toContain("ready");
-
-  faults[1] = undefined;
-  await clock.advance(1000);
-  expect(steps).toContain("ready");
-});
-
 test("it stops the gateway first and the SuperNode last", async () => {
   const { server, steps, ended } = await readyMachine();
   await Promise.all([server.close(), ended]);

@@ -101,7 +101,7 @@ describe("a DataNode's metrics page", () => {
 });
 
 describe("an S3 gateway's metrics page", () => {
-  test("counts client requests by the worker that served them", async () => {
+  test("counts client requests", async () => {
     const random = systemRandom();
     await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
     const client = await cluster.client();
@@ -110,7 +110,7 @@ describe("an S3 gateway's metrics page", () => {
     await client.put("files/large", randomBytes(30_000_000));
     const metricsPort = await freePorts({ host, count: 1, random });
     await using gateway = new Program(binaryScript("s3"), [
-      ...["--endpoint", ...cluster.endpoints, "--port", "0", "--processes", "2"],
+      ...["--endpoint", ...cluster.endpoints, "--port", "0"],
       ...["--metrics-port", String(metricsPort), ...ownDirectories("s3")],
     ]);
     await gateway.said(/^ready /m);
@@ -132,10 +132,12 @@ describe("an S3 gateway's metrics page", () => {
     leaving.abort();
 
     const text = async (): Promise<string> => (await page(metricsPort, "/metrics"))?.text ?? "";
-    /** Sums a series over all workers. */
+    /** Sums a series over its other labels. */
     const valueOf = async (series: string): Promise<number> => {
       const [name = "", labels = ""] = series.split("{");
-      const lines = (await text()).split("\n").filter((line) => line.startsWith(`${name}{`) && line.includes(labels));
+      const lines = (await text())
+        .split("\n")
+        .filter((line) => line.split(/[{ ]/)[0] === name && line.includes(labels));
       return lines.reduce((total, line) => total + Number(line.split(" ").at(-1)), 0);
     };
     const requests = (operation: string, status: string): string =>
@@ -155,25 +157,12 @@ describe("an S3 gateway's metrics page", () => {
     expect(await valueOf("quorumfs_s3_requests_in_progress")).toBe(0);
     expect(await valueOf("quorumfs_s3_bodies_in_progress")).toBe(0);
     expect(await valueOf("quorumfs_s3_connections")).toBeGreaterThan(0);
-    expect(await valueOf("quorumfs_s3_follows_supernode")).toBe(2);
+    expect(await valueOf("quorumfs_s3_follows_supernode")).toBe(1);
     expect(await valueOf("quorumfs_s3_access_keys_age_seconds")).toBe(0);
     // One full download, part of the aborted one, and nothing for the HEAD.
     const sent = await valueOf("quorumfs_s3_sent_bytes_total");
     expect(sent).toBeGreaterThan(30_000_000);
     expect(sent).toBeLessThan(60_000_000);
     expect(await valueOf("quorumfs_s3_received_bytes_total")).toBeGreaterThan(1000);
-    const workers = async (): Promise<readonly string[]> =>
-      [...(await text()).matchAll(/^quorumfs_s3_connections\{worker="(\d+)"\}/gm)]
-        .map(([, worker = ""]) => worker)
-        .sort();
-    expect(await workers()).toEqual(["1", "2"]);
-
-    const pids = [...gateway.stderr.matchAll(/s3-0-(\d+) +s3\.started/g)].map(([, pid]) => Number(pid));
-    expect(pids).toHaveLength(2);
-    for (const pid of pids) process.kill(pid, "SIGKILL");
-    await waitUntil("no worker is serving", async () => (await page(metricsPort, "/healthz"))?.status === 503);
-    await waitUntil("both workers are serving again", async () => (await workers()).length === 2);
-    expect(await workers()).toEqual(["1", "2"]);
-    expect(await page(metricsPort, "/healthz")).toEqual({ status: 200, text: '{"status":"serving"}' });
   }, 120_000);
 });

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { addressOf, assert, noop, type TlsSource } from "@quorumfs/core";
+import { assert, noop, type TlsSource } from "@quorumfs/core";
 import {
   closeDataDirectory,
   DiskKey,
@@ -22,16 +22,14 @@ import {
 } from "@quorumfs/service/http";
 import { createLog, type ProcessLog } from "@quorumfs/service/log";
 import { Metrics, metricsText, processMetrics } from "@quorumfs/service/metrics";
-import { type Binary, closeTimeoutMsFor, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
+import { type Binary, type Host, keepHeapHeadroom, type Running } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
-import { answerMetricsRequests, isWorker, startWorkers, type WorkerProcesses } from "./worker-processes.js";
 import { connectToCluster } from "./cluster-client.js";
 import { openGatewayTls } from "./gateway-tls.js";
 import { followRevocations } from "../auth/revocations.js";
 import { followClusterTime } from "../cluster-time.js";
 import { type BinaryConfig, binaryConfigOf, flags } from "../config.js";
 import { startS3Gateway } from "../gateway.js";
-import { transferBudgetBytes } from "../operations/transfer-memory.js";
 import { planThreads } from "../threads/scaling.js";
 import type { Certificate } from "../threads/adapters/contract.js";
 import { ThreadGroup } from "../threads/adapters/thread-group.js";
@@ -52,48 +50,14 @@ export const gatewayRole: Binary<typeof flags, BinaryConfig> = {
   start: async (config, mayServe, host) => {
     const log = createLog({
       component: "s3",
-      id: isWorker ? `${config.gateway.port}-${process.pid}` : config.gateway.port,
+      id: config.gateway.port,
       directory: config.logDirectory,
       level: config.logLevel,
       console: config.logFormat,
     });
-    return config.processes > 1 && !isWorker
-      ? serveWithWorkers(config, log, mayServe, host)
-      : serve(config, log, mayServe, host);
+    return serve(config, log, mayServe, host);
   },
 };
-
-async function serveWithWorkers(
-  config: BinaryConfig,
-  log: ProcessLog,
-  mayServe: Promise<void>,
-  { values = {} }: Host,
-): Promise<Running> {
-  // Do this before starting the workers, or each would request its own certificate.
-  const tls = await openGatewayTls(config, { diskKey: await openDiskKey(config), log });
-  // The metrics page opens first, and reports `starting` until the workers are there.
-  const started: { workers?: WorkerProcesses } = {};
-  const page = await openMetricsPage(config, log, {
-    tls: tls.forMetrics,
-    text: async () => (await started.workers?.metricsText()) ?? "",
-    status: () => (started.workers?.areServing === true ? "serving" : "starting"),
-    s3Port: () => started.workers?.port,
-  });
-  await mayServe;
-  const workers = await startWorkers({ count: config.processes, values, log });
-  started.workers = workers;
-  return {
-    ready: addressOf(config.gateway.host, workers.port),
-    log,
-    closeTimeoutMs: closeTimeoutMsFor(1),
-    close: async () => {
-      await workers.close();
-      await page?.close();
-      await tls.close();
-      await log.close();
-    },
-  };
-}
 
 async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<void>, host: Host): Promise<Running> {
   const { cleanup } = host;
@@ -109,19 +73,16 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
     await started.threads?.collect();
     return metricsText([metrics]);
   };
-  if (isWorker) answerMetricsRequests(text);
   let status: "starting" | "serving" | "closing" = "starting";
   const diskKey = await openDiskKey(config);
   const tls = await openGatewayTls(config, { diskKey, log });
   cleanup.defer(() => tls.close());
-  const page = isWorker
-    ? undefined
-    : await openMetricsPage(config, log, {
-        tls: tls.forMetrics,
-        text,
-        status: () => status,
-        s3Port: () => started.port,
-      });
+  const page = await openMetricsPage(config, log, {
+    tls: tls.forMetrics,
+    text,
+    status: () => status,
+    s3Port: () => started.port,
+  });
   cleanup.defer(() => page?.close());
   const cacheFile = join(dataDirectory, "cluster.json");
   const certificate = tls.forCluster;
@@ -165,7 +126,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   const revocations = await followRevocations({ fs, keys, clock });
   cleanup.defer(() => revocations.close());
   const machine = { cores: usableCores(), memoryBytes: memoryLimitBytes };
-  const range = planThreads(config.processes > 1 ? 1 : config.threads, machine);
+  const range = planThreads(config.threads, machine);
   if (range.max > 1) {
     started.threads = new ThreadGroup({
       range,
@@ -190,7 +151,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
   }
   const gateway = await startS3Gateway({
     threads: started.threads,
-    config: { ...config.gateway, transferBytesMax: transferBudgetBytes(config) },
+    config: config.gateway,
     fs,
     credentials: keys,
     settingsFile: diskKey.protect(privateFile(join(dataDirectory, "bucket-settings"))),
@@ -213,7 +174,7 @@ async function serve(config: BinaryConfig, log: ProcessLog, mayServe: Promise<vo
 
 /**
  * Checks the key, and encrypts the cached secrets with it. That cannot wait until they are needed: the cluster may be
- * out of reach, and workers would get in each other's way.
+ * out of reach.
  */
 async function openDiskKey({ encryption, dataDirectory }: BinaryConfig): Promise<DiskKey> {
   const diskKey = await DiskKey.read(encryption);

@@ -5,7 +5,6 @@
 import type { ClusterStatus, NodeInfo, QuorumFs } from "@quorumfs/client";
 import { type Clock, isInternalBucket } from "@quorumfs/core";
 import { SharedCheck } from "@quorumfs/service/http";
-import { isWorker } from "../adapters/worker-processes.js";
 import type { Health } from "../health.js";
 import { type GatewayReadings, totalInProgress } from "../metrics.js";
 import type { GatewayInstruments, OperationTotals } from "../request-counts.js";
@@ -56,8 +55,7 @@ export class MetricsPage {
 
   async text(scope: MetricsScope): Promise<string> {
     const families = [...(scope === "cluster" ? await this.#ofCluster() : []), ...this.#ofGateway()];
-    // Each process counts for itself, and a scrape reaches only one. In one series, that would look like resets.
-    const common = { server: this.#sources.server, ...(isWorker && { process: String(process.pid) }) };
+    const common = { server: this.#sources.server };
     return families.map((family) => familyText(family, common)).join("");
   }
 

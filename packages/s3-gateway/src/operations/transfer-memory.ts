@@ -31,8 +31,8 @@ const baseBytes = 160 * mib;
 const budgetBytesMin = 32 * mib;
 
 /** Half of the rest is left for the SDK's budgets, the DataNode, garbage and the page cache. */
-export function transferBudgetBytes({ processes } = { processes: 1 }): number {
-  return Math.max(budgetBytesMin, (memoryLimitBytes / processes - baseBytes) / 2);
+export function transferBudgetBytes(): number {
+  return Math.max(budgetBytesMin, (memoryLimitBytes - baseBytes) / 2);
 }
 
 export class TransferMemory {

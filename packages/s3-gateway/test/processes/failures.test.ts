@@ -89,8 +89,8 @@ describe("a crash", () => {
   });
 });
 
-describe("two gateways, one of them with two processes", () => {
-  const args = ["--processes", "2"];
+describe("two gateways, one of them with two threads", () => {
+  const args = ["--s3-threads", "2"];
   let second: S3Client;
   let parent: Program;
   beforeAll(async () => {

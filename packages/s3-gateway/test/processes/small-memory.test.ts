@@ -23,12 +23,12 @@ test("a further thread goes by the whole limit, since all threads count their ke
   expect(error.message).toContain("at its limit of 64000 keys");
 });
 
-test("the budget of transfers follows the memory limit, which a gateway's processes divide", () => {
+test("the budget of transfers follows the memory limit", () => {
   const program = `
     process.constrainedMemory = () => 512 * 2 ** 20;
     const { transferBudgetBytes } = await import(${JSON.stringify(new URL("../../dist/operations/transfer-memory.js", import.meta.url))});
-    console.log([1, 2].map((processes) => transferBudgetBytes({ processes }) / 2 ** 20).join());
+    console.log(String(transferBudgetBytes() / 2 ** 20));
   `;
   const { stdout } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], { encoding: "utf8" });
-  expect(stdout).toBe("176,48\n");
+  expect(stdout).toBe("176\n");
 });

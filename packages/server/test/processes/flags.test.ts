@@ -58,11 +58,6 @@ const oneMachine: Cases = {
   listen: ["0.0.0.0", () => expectStatus(200, { host: outerHost, port: port + 90, path: "/healthz" })],
   port: [() => String(port), () => expectNodes({ address: `localhost:${port + 1}` })],
   "s3-port": [() => String(s3Port()), () => expectStatus(200, { path: "/minio/health/cluster" })],
-  "s3-processes": [
-    "2",
-    async () =>
-      expect(await (await fetch(`http://127.0.0.1:${port + 180}/metrics`)).text()).toMatch(/worker="1"[^]*worker="2"/),
-  ],
   "data-dir": [at("data"), () => expect(readdirSync(at("data"))).toContain("cluster-id")],
   "secret-file": [at("secret"), () => expect(readdirSync(at("data"))).not.toContain("secret")],
   "access-key": [
@@ -301,10 +296,7 @@ const withoutAStart: Cases = {
   // `minio.test.ts` follows it to the SuperNode, whose own tests found clusters with it.
   survive: ["2", () => expect(configOf("--survive=2")).rejects.toThrow("needs 5 machines")],
   // `threads.test.ts` runs them.
-  "s3-threads": [
-    "2",
-    () => expect(configOf("--s3-threads=2", "--s3-processes=2")).rejects.toThrow("cannot be combined"),
-  ],
+  "s3-threads": ["2", () => expect(configOf("--s3-threads=2", "--one-process")).rejects.toThrow("cannot be combined")],
   "kms-secret-key": ["a", () => expect(configOf("--kms-secret-key=a")).rejects.toThrow("QUORUMFS_KMS_SECRET_KEY")],
   "kms-secret-key-file": [
     at("kms.keys"),
@@ -411,7 +403,7 @@ function describeStart(title: string, cases: Cases, start: () => Promise<void>):
       await Promise.all([server[Symbol.asyncDispose](), peer?.[Symbol.asyncDispose]()]);
     });
     testEach(cases);
-    test("none of its processes has failed", () => expect(server.stderr).not.toMatch(/process-exited|worker-ended/));
+    test("none of its processes has failed", () => expect(server.stderr).not.toMatch(/process-exited/));
   });
 }
 

@@ -1,6 +1,6 @@
 /**
  * Takes the buckets' names out of a page of metrics. It works on the text, so it covers every metric with the label
- * `bucket`, also on a page that was merged from several processes.
+ * `bucket`.
  */
 
 /** The name, the labels and the value. */

@@ -10,7 +10,7 @@ export { followParent, hasParent } from "./adapters/parent.js";
 export { hostHere } from "./adapters/shared-process.js";
 export { claimMemoryLimit, onlyDataNodeEnvironment, shareMemoryLimit } from "./adapters/prompt-collection.js";
 export { conserveMemory } from "./adapters/thread-memory.js";
-export { carrierOf, hostedEnvironment, letStopByItself, spawnHosted } from "./adapters/child.js";
+export { carrierOf, letStopByItself, spawnHosted } from "./adapters/child.js";
 export { guestOf } from "./guest.js";
 export { type Carrier, closeTimeoutMsFor, hostRole } from "./host.js";
 export { type Launch, linkOf, type Values } from "./messages.js";

@@ -1,6 +1,6 @@
 /**
  * Starts child processes, restarts those that die, and stops them. The caller decides how a process is spawned. Used by
- * `quorumfs-server`, `quorumfs-local`, and DataNodes and gateways with several processes.
+ * `quorumfs-server`, `quorumfs-local`, and DataNodes with several processes.
  */
 import { BackOff, type Clock, type ErrorCode, noop, pause, QuorumError, type Random } from "@quorumfs/core";
 

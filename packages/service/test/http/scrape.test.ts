@@ -7,7 +7,6 @@ import { serveHttp } from "../../src/http/adapters/serve-http.js";
 import { isDirectFromLoopback } from "../../src/http/own-host.js";
 import { metricsRoute } from "../../src/http/routes.js";
 import { withoutBucketNames } from "../../src/metrics/bucket-names.js";
-import { mergeMetricsTexts } from "../../src/metrics/merge-texts.js";
 import { Metrics } from "../../src/metrics/metrics.js";
 
 function metricsOf(...buckets: readonly string[]): Metrics {
@@ -28,17 +27,16 @@ async function scrape(metrics: Metrics, headers: Record<string, string>): Promis
   return `${response.statusCode} ${await text(response)}`;
 }
 
-test("without their names, the buckets' series are added up, in histograms and merged pages too", async () => {
+test("without their names, the buckets' series are added up, in histograms too", async () => {
   const page = await metricsOf("payroll", 'payroll",odd="} 1').text();
-  const shown = withoutBucketNames(mergeMetricsTexts(new Map([["1", page]]), "worker"));
+  const shown = withoutBucketNames(page);
   expect(shown.split("\n").filter((line) => /^[^#]/.test(line))).toEqual([
-    'test_puts_total{worker="1",outcome="failed"} 4',
-    'test_put_bytes_bucket{worker="1",le="10"} 2',
-    'test_put_bytes_bucket{worker="1",le="+Inf"} 2',
-    'test_put_bytes_sum{worker="1"} 14',
-    'test_put_bytes_count{worker="1"} 2',
+    'test_puts_total{outcome="failed"} 4',
+    'test_put_bytes_bucket{le="10"} 2',
+    'test_put_bytes_bucket{le="+Inf"} 2',
+    "test_put_bytes_sum 14",
+    "test_put_bytes_count 2",
   ]);
-  expect(withoutBucketNames(page)).toContain("\ntest_put_bytes_sum 14\n");
 });
 
 test.each([

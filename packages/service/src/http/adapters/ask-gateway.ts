@@ -14,7 +14,7 @@ export interface GatewayFault {
 
 /**
  * Asks a gateway on this machine whether it is of use. It uses the port of the S3 clients, so the answer also
- * covers the listener and the workers. Never rejects.
+ * covers the listener and the threads. Never rejects.
  *
  * @returns undefined if it is
  */

@@ -70,7 +70,7 @@ function killAll(): void {
 }
 
 /** Makes a child wait for the orders of `hostRole`. */
-export const hostedEnvironment = { [waitForParentVariable]: "1" };
+const hostedEnvironment = { [waitForParentVariable]: "1" };
 
 function spawnScript(script: string, args: readonly string[], stdio: StdioOptions, environment: object): ChildProcess {
   const runtime = isMemoryScarce ? frugalRuntime : serverRuntime;
