@@ -43,6 +43,8 @@ import { trustRoutes } from "./authority/trust-service.js";
 import { auditModeText } from "./buckets/audit-mode.js";
 import { Buckets } from "./buckets/buckets.js";
 import { Deletion, recoverDeletions } from "./buckets/deletion.js";
+import { QuotaClaims } from "./buckets/quota-claims.js";
+import { QuotaLedger } from "./buckets/quota-ledger.js";
 import { watchQuotas } from "./buckets/quotas.js";
 import { NotificationTargets } from "./buckets/notification-targets.js";
 import { BucketPolicies } from "./buckets/policies.js";
@@ -312,7 +314,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     clock,
     log,
   });
-  const quotas = { state, changes, queries, stopping: stopping.signal, notice, clock, log };
+  const quotas = { state, changes, queries, ledger: new QuotaLedger(), stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
   const policies = new BucketPolicies({ state, access: keys.state, settingsOf });
   const documents = new Documents({ access: keys.state, changes, notice, log });
@@ -372,6 +374,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...settingsRoutes(settings),
     ...snapshotRoutes({ ...snapshotOptions, snapshots }),
     ...usage.routes,
+    new QuotaClaims(quotas).route,
     unaryRoute(MaintenanceServiceService.getSpace, async () => ({
       volumes: (await options.measureVolumes?.()) ?? [],
       content: undefined,

@@ -99,6 +99,10 @@ export class ClusterView {
     return bucket && bucketId(bucket.id);
   }
 
+  hasQuota(bucket: string): boolean {
+    return this.#buckets.get(bucket)?.quotaBytes !== undefined;
+  }
+
   encryptionOf(bucket: string): BucketEncryption | undefined {
     const encryption = this.#buckets.get(bucket)?.encryption;
     return isBucketEncryption(encryption) ? encryption : undefined;

@@ -56,6 +56,7 @@ export interface BucketView {
   readonly durability: "fsync" | "memory";
   /** The bucket is being deleted: its files can be read but not changed. */
   readonly deleting: boolean;
+  readonly quotaBytes?: number | undefined;
   /** The bucket has reached its quota. */
   readonly full?: boolean | undefined;
   /** Gateways take the key `/a` for `a`. */
@@ -383,6 +384,7 @@ export function bucketView(bucket: Bucket, replicas: number, clusterId?: string)
     quorums: firstQuorumsOf(bucket, replicas),
     durability: bucket.durability === Durability.DURABILITY_MEMORY ? "memory" : "fsync",
     deleting: bucket.deleting,
+    quotaBytes: bucket.quotaBytes,
     full: bucket.full,
     dropsLeadingSlash: bucket.dropsLeadingSlash,
     site: bucket.site,

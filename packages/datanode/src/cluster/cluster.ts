@@ -182,6 +182,8 @@ export class Cluster {
     await this.#membership.refresh();
   };
 
+  readonly claimQuota: SuperNode["claimQuota"] = (request) => this.#superNode.claimQuota(request);
+
   /** Fetches a newer layout from the SuperNode or a peer. @throws QuorumError `unavailable` if none has one */
   readonly follow = async (): Promise<void> => {
     await this.#peerViews.follow();

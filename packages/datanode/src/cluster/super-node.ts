@@ -13,6 +13,8 @@ import {
   AccessServiceService,
   AdminServiceService,
   AuditServiceService,
+  type ClaimQuotaRequest,
+  type ClaimQuotaResponse,
   type Cluster,
   ClusterServiceService,
   type HeartbeatRequest,
@@ -35,6 +37,9 @@ const callTimeoutMs = 5000;
 // All DataNodes join a new leader at once. If they gave up and asked again, a slow leader would never catch up. A leader
 // that is dead or replaced ends the call sooner.
 const joinTimeoutMs = 30_000;
+
+// A write waits for this call, and has to get its vote done afterwards.
+const claimTimeoutMs = 3000;
 
 // A live SuperNode answers within milliseconds, and a dead one must not block shutdown.
 const flushTimeoutMs = 500;
@@ -145,6 +150,11 @@ export class SuperNode {
 
   isInReach(): Promise<boolean> {
     return this.#leaderChannel().reachesLeader();
+  }
+
+  async claimQuota(request: Omit<ClaimQuotaRequest, "nodeId">): Promise<ClaimQuotaResponse> {
+    const claim = { ...request, nodeId: this.#options.self.id };
+    return await this.#leaderChannel().unary(ClusterServiceService.claimQuota, claim, { timeoutMs: claimTimeoutMs });
   }
 
   async revokeAccessKey(request: RevokeAccessKeyRequest): Promise<void> {

@@ -8,6 +8,7 @@ import type { InheritedLogs } from "../observe/audit/inherited-logs.js";
 import type { Observability } from "../observe/observe.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
 import type { Conflicts } from "../store/records/conflicts.js";
+import type { MutateRequest } from "../vote/coordinator/operations.js";
 import { votingCaller } from "../vote/replica/caller.js";
 import type { Voting } from "../vote/vote.js";
 import { Admission, type AdmissionLimits } from "./admission/admission.js";
@@ -21,6 +22,7 @@ import { conflictRoutes } from "./files/conflict-routes.js";
 import { FileChanges } from "./files/file-changes.js";
 import { FileDispatcher, hasOtherWriter } from "./files/file-dispatcher.js";
 import { type FileRoutes, fileRoutes } from "./files/file-routes.js";
+import { QuotaRoom } from "./files/quota-room.js";
 import { SnapshotReads } from "./files/snapshot-reads.js";
 import { TaggedReads } from "./files/tagged-reads.js";
 import { VersionCalls } from "./files/version-calls.js";
@@ -65,6 +67,7 @@ export class Serving {
   readonly listRunningPuts: ChunkRoutesOptions["listRunningPuts"];
   readonly #files: FileRoutes;
   readonly #chunks: ChunkRoutes;
+  readonly #quotaRoom: QuotaRoom;
 
   constructor(options: ServingOptions) {
     const { local, vote, observe, fileAudit, limits, tracer, clock, random, log } = options;
@@ -85,16 +88,20 @@ export class Serving {
     const receipts = new ReceiptCheck({ pieces, store, clock, validityMs: chunks.receiptValidityMs });
     const durability = new DurabilityCheck({ pieces, receipts, store, clock });
     const check = new UploadCheck({ durability, pages, current, history });
-    const mutate = options.keyFence.guardPuts((request, done) => {
-      if (request.origin?.snapshot !== undefined) return versions.mutate(request, done);
+    const keepsPast = (request: MutateRequest): boolean => {
+      if (request.origin?.snapshot !== undefined) return true;
       const { versioning, snapshots } = epochs.current(request.bucket);
-      const keepsPast = versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
-      return keepsPast ? versions.mutate(request, done) : coordinator.mutate(request, done);
-    });
+      return versioning !== undefined || (snapshots !== undefined && snapshots.list.length > 0);
+    };
+    const mutate = options.keyFence.guardPuts((request, done) =>
+      keepsPast(request) ? versions.mutate(request, done) : coordinator.mutate(request, done),
+    );
+    this.#quotaRoom = new QuotaRoom({ ask: options.cluster.claimQuota, store, clock });
     const snapshots = new SnapshotReads({ store, epochs, history, lister, refresh: follow });
     const largePuts = new LargePuts({ coordinator, mutate, check, clock });
     const changes = new FileChanges({
       mutate,
+      quotas: { room: this.#quotaRoom, history, keepsPast },
       largePuts,
       history,
       notices,
@@ -165,6 +172,7 @@ export class Serving {
 
   /** Finishes pending requests, then ends client sessions and the other nodes' chunk lanes. Idempotent. */
   async drain(): Promise<void> {
+    this.#quotaRoom.close();
     await this.#files.drain();
     await this.#chunks.drain();
   }

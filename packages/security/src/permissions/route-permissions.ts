@@ -199,6 +199,7 @@ export const routePermissions = {
   "/quorumfs.v1.ChunkService/StatChunks": "each request",
   "/quorumfs.v1.ChunkService/WriteChunk": "each request",
 
+  "/quorumfs.v1.ClusterService/ClaimQuota": dataNodes,
   "/quorumfs.v1.ClusterService/GetFileSystemState": stateQuery,
   "/quorumfs.v1.ClusterService/Heartbeat": dataNodes,
   "/quorumfs.v1.ClusterService/Join": { nodes: ["datanode"], joins: true },

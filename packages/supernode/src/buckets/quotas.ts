@@ -1,7 +1,6 @@
 /**
- * Measures the buckets that have a quota, and publishes whether they are full. Quotas are soft: an exact one would make
- * all writes to a bucket share one counter. Only buckets that have changed are measured again, so an idle cluster pays
- * one call to each DataNode, however many quotas it has.
+ * Measures the buckets that have a quota, and publishes whether they are full. Only buckets that have changed are measured
+ * again, so an idle cluster pays one call to each DataNode, however many quotas it has.
  */
 import { type Clock, formatBytes, type Log, pause, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
@@ -10,6 +9,7 @@ import type { Notice } from "../events/event-log.js";
 import { BucketChanges } from "../state/bucket-changes.js";
 import type { DataNodes } from "../state/data-nodes.js";
 import type { BucketTotals, StateQueries } from "../state/state-queries.js";
+import type { QuotaLedger } from "./quota-ledger.js";
 
 const measureEveryMs = 10_000;
 
@@ -18,6 +18,7 @@ export interface QuotasOptions {
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly queries: StateQueries;
+  readonly ledger: QuotaLedger;
   readonly stopping: AbortSignal;
   readonly notice: Notice;
   readonly clock: Clock;
@@ -25,12 +26,10 @@ export interface QuotasOptions {
 }
 
 export async function watchQuotas(options: QuotasOptions & { readonly dataNodes: DataNodes }): Promise<void> {
-  const { state, queries, clock, stopping } = options;
+  const { state, ledger, clock, stopping } = options;
   const bucketChanges = new BucketChanges(options);
   /** The ids of the buckets to measure, those that have waited longest first. */
   const owed = new Set<number>();
-  /** For the rounds in which a DataNode gives no counts, as after its start. */
-  const lastSharedBytes = new Map<number, number>();
   let buckets = new Map<number, Bucket>();
   for (;;) {
     await pause(clock, measureEveryMs, stopping);
@@ -40,40 +39,55 @@ export async function watchQuotas(options: QuotasOptions & { readonly dataNodes:
       state.buckets.flatMap((bucket) => (bucket.quotaBytes === undefined ? [] : [[bucket.id, bucket]])),
     );
     for (const id of owed) if (!buckets.has(id)) owed.delete(id);
-    for (const id of lastSharedBytes.keys()) if (!buckets.has(id)) lastSharedBytes.delete(id);
+    for (const id of ledger.keys()) if (!buckets.has(id)) ledger.delete(id);
     if (buckets.size === 0) continue;
     const changed = await bucketChanges.next(stopping);
     // A bucket is another object after each change of its settings or of `full`.
     for (const [id, bucket] of buckets) if (changed.has(id) || before.get(id) !== bucket) owed.add(id);
     const due = [...owed].flatMap((id) => buckets.get(id) ?? []);
-    const totalsOf = await queries.totalsOfMany(due, stopping);
+    const measure = await beginMeasuring(due, options);
     // Buckets that need calls of their own must not keep the others from being counted again.
     const untilMs = clock.nowMs() + measureEveryMs;
     for (const bucket of due) {
       if (clock.nowMs() > untilMs) break;
-      const totals = await applyQuota(bucket, options, totalsOf, lastSharedBytes.get(bucket.id));
+      const totals = await applyQuota(bucket, options, measure);
       owed.delete(bucket.id);
-      if (totals?.sharedBytes !== undefined) lastSharedBytes.set(bucket.id, totals.sharedBytes);
-      else if (totals?.olderBytes) owed.add(bucket.id);
+      if (totals?.olderBytes && totals.sharedBytes === undefined) owed.add(bucket.id);
       if (!totals || totals.unreachable.some((node) => changed.nodes.has(node))) owed.add(bucket.id);
     }
   }
+}
+
+type Measure = (bucket: Bucket) => Promise<BucketTotals & { readonly usedBytes: number }>;
+
+/** Like `StateQueries.totalsOfMany`. Each result also goes into the ledger. */
+async function beginMeasuring(buckets: readonly Bucket[], options: QuotasOptions): Promise<Measure> {
+  const { state, queries, ledger, stopping } = options;
+  const recorders = new Map(buckets.map(({ id }) => [id, ledger.of(id).beginMeasurement()]));
+  const totalsOf = await queries.totalsOfMany(buckets, stopping);
+  return async (bucket) => {
+    const totals = await totalsOf(bucket);
+    const last = ledger.of(bucket.id).measured;
+    // A DataNode that has just started gives no count of the shared bytes.
+    const { bytes, olderBytes = 0, sharedBytes = last?.sharedBytes ?? 0, unreachable } = totals;
+    const usedBytes = bytes + Math.max(0, olderBytes - sharedBytes);
+    if (!last || unreachable.length < state.replicas) recorders.get(bucket.id)?.({ usedBytes, sharedBytes });
+    return { ...totals, usedBytes };
+  };
 }
 
 /** Never throws. @returns undefined after a failure; the bucket then stays as it is until the next measurement */
 export async function applyQuota(
   measuredBucket: Bucket,
   options: QuotasOptions,
-  totalsOf = async (bucket: Bucket) => (await options.queries.totalsOfMany([bucket], options.stopping))(bucket),
-  lastSharedBytes = 0,
+  measure: Measure = async (bucket) => (await beginMeasuring([bucket], options))(bucket),
 ): Promise<BucketTotals | undefined> {
   const { state, changes, stopping, notice, log } = options;
   if (stopping.aborted) return undefined;
   const { name } = measuredBucket;
   try {
-    const totals = await totalsOf(measuredBucket);
-    const { bytes, olderBytes = 0, sharedBytes = lastSharedBytes, unreachable } = totals;
-    const usedBytes = bytes + Math.max(0, olderBytes - sharedBytes);
+    const totals = await measure(measuredBucket);
+    const { usedBytes, unreachable } = totals;
     await changes.run(async () => {
       const bucket = state.bucket(name);
       if (bucket?.id !== measuredBucket.id || bucket.deleting || bucket.quotaBytes === undefined) return;

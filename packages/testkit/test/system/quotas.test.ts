@@ -1,9 +1,9 @@
 import { expect, test } from "@jest/globals";
-import { Bucket, ReplicaServiceService } from "@quorumfs/proto";
+import { Bucket, ChunkServiceService, ClusterServiceService, ReplicaServiceService } from "@quorumfs/proto";
 import { ControlStore } from "@quorumfs/test-support/supernode-internals";
 import { SimulatedDisk } from "../../src/system/storage/simulated-disk.js";
 import { SimulatedProcess } from "../../src/system/world/simulated-process.js";
-import { play } from "./recovery/disaster.js";
+import { all, play } from "./recovery/disaster.js";
 
 const { listChangedBuckets, countBuckets, scanWindow } = ReplicaServiceService;
 const fiveNodes = { nodes: 5, replicas: 3, partitions: 16 };
@@ -90,4 +90,104 @@ test("10,000 buckets hold files and keep their quotas, with the same calls as a 
     await bed.fs.put("box-9998/a", Buffer.alloc(100));
     expect(await callsOfRound(bed)).toEqual({ changes: 3, counts: 3, scans: 0 });
     expect(await fullBuckets(bed)).toEqual(["box-9998"]);
+  }));
+
+const refusal = { code: "permission_denied", details: { quotaExceeded: true } };
+const threeNodes = { ...fiveNodes, nodes: 3 };
+
+async function createCapped({ fs, world }, quotaBytes, settings = {}) {
+  await fs.buckets.create("capped", { quotaBytes, ...settings });
+  await world.sleep(1000);
+  return (path, bytes) => fs.put(`capped/${path}`, Buffer.alloc(bytes));
+}
+
+async function heldBytes({ fs }): Promise<number> {
+  return (await all(fs.list("capped"))).reduce((sum, { size }) => sum + size, 0);
+}
+
+function countMessages({ cluster }, method): () => number {
+  let count = 0;
+  cluster.network.observe = (path) => (count += path === method.path ? 1 : 0);
+  return () => count;
+}
+
+test("writes count before they are measured, and a delete makes room at once", () =>
+  play(fiveNodes, async (bed) => {
+    const put = await createCapped(bed, 1000);
+    await put("a", 600);
+    await expect(put("b", 401)).rejects.toMatchObject(refusal);
+    await put("b", 399);
+    await bed.fs.delete("capped/a");
+    await put("c", 600);
+    expect(await heldBytes(bed)).toBe(999);
+  }));
+
+test.each([undefined, "enabled"])("an overwrite needs room for all that stays (versioning: %s)", (versioning) =>
+  play(threeNodes, async (bed) => {
+    const put = await createCapped(bed, 1000, { versioning });
+    await put("a", 600);
+    const outcomes = await Promise.allSettled([put("a", 900)]);
+    expect(outcomes).toMatchObject([versioning ? { reason: refusal } : { status: "fulfilled" }]);
+    await expect(bed.fs.append("capped/a", Buffer.alloc(101))).rejects.toMatchObject(refusal);
+  }),
+);
+
+test("content that does not fit is not sent, and a stream of unknown size leaves nothing behind", () =>
+  play(threeNodes, async (bed) => {
+    const put = await createCapped(bed, 300_000);
+    await put("a", 200_000);
+    const chunkMessages = countMessages(bed, ChunkServiceService.writeChunk);
+    await expect(put("b", 200_000)).rejects.toMatchObject(refusal);
+    expect(chunkMessages()).toBe(0);
+    const stream = { writeTo: async (sink) => sink(Buffer.alloc(200_000)) };
+    await expect(bed.fs.put("capped/b", stream)).rejects.toMatchObject(refusal);
+    expect(chunkMessages()).toBeGreaterThan(0);
+    await bed.world.sleep(300_000);
+    expect((await bed.fs.uploads.list("capped")).uploads).toEqual([]);
+  }));
+
+test("a repeated write is confirmed although it would not fit again", () =>
+  play(threeNodes, async (bed) => {
+    await createCapped(bed, 300_000, { versioning: "enabled" });
+    const put = () => bed.fs.put("capped/a", Buffer.alloc(200_000), { requestId: "a1".repeat(16), mayHaveRun: true });
+    expect((await put()).file).toEqual((await put()).file);
+  }));
+
+test("a bucket without a quota costs no claim, and small writes share one", () =>
+  play(threeNodes, async (bed) => {
+    const put = await createCapped(bed, 2 ** 30);
+    const claimMessages = countMessages(bed, ClusterServiceService.claimQuota);
+    await bed.fs.put("files/a", Buffer.alloc(200_000));
+    expect(claimMessages()).toBe(0);
+    for (let index = 0; index < 100; index += 1) await put(index, 1000);
+    // Each of three nodes asks once, and reports the end of that write.
+    expect(claimMessages()).toBeLessThanOrEqual(3 * 2 * 2);
+  }));
+
+test.each([1, 2, 3, 4])("concurrent writers exceed a quota by at most one percent (seed %d)", (seed) =>
+  play({ ...fiveNodes, seed }, async (bed) => {
+    const put = await createCapped(bed, 100_000);
+    const fill = async (bytes, writer) => {
+      for (let index = 0; index < 1000; index += 1) await put(`${writer}-${index}`, bytes);
+    };
+    const sizes = [60, 150, 190, 190, 700, 700, 3000, 9000].map((bytes) => bytes + seed);
+    await Promise.all(sizes.map((bytes, writer) => expect(fill(bytes, writer)).rejects.toMatchObject(refusal)));
+    expect(await heldBytes(bed)).toBeLessThanOrEqual(101_000);
+    expect(await heldBytes(bed)).toBeGreaterThan(99_000);
+  }),
+);
+
+test("without a SuperNode, each DataNode admits the room that it knew of, and the count resumes afterwards", () =>
+  play(threeNodes, async (bed) => {
+    const put = await createCapped(bed, 1000);
+    await bed.cluster.superNode.stop();
+    const outcomes = [];
+    for (let index = 0; index < 5; index += 1) outcomes.push(...(await Promise.allSettled([put(index, 600)])));
+    const stored = outcomes.flatMap(({ status }, index) => (status === "fulfilled" ? index : []));
+    expect(stored).toEqual([0, 1, 2]);
+    await bed.cluster.superNode.start();
+    for (const index of stored.slice(1)) await bed.fs.delete(`capped/${index}`);
+    await bed.world.sleep(30_000);
+    await expect(put("a", 401)).rejects.toMatchObject(refusal);
+    await put("a", 400);
   }));

@@ -25,6 +25,7 @@ import { hasQuorum } from "../../cluster/chunk-placement.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
 import { attributesToCommit, type CheckedPutOptions, needsPrecheck, putContent, precheckCondition } from "./put.js";
+import { precheckQuota } from "./quota.js";
 import { uploadIdsOf } from "./upload-ids.js";
 import { Upload, type WriteOptions } from "./upload.js";
 import { downloadChunk } from "./repair.js";
@@ -55,6 +56,7 @@ export async function copyFile(
   const sourceLease = new LeaseRenewal(context, { ...source, lifetime });
   const progress = new Progress(context.clock, { onProgress: options.onProgress, totalBytes: size, lifetime });
   const owner = await ownerOf(context, name, lifetime);
+  await precheckQuota(context, { name, size, mutation: options.mutation, timeoutMs, lifetime });
   const ids = uploadIdsOf(context, options);
   const upload = new Upload(context, {
     name,

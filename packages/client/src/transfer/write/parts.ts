@@ -63,6 +63,7 @@ import { Upload, type UploadScope } from "./upload.js";
 import { randomEtag } from "../../files/content-hash.js";
 import { encryptedAttributes, encryptPart } from "./encryption.js";
 import type { CheckedPutOptions } from "./put.js";
+import { precheckQuota } from "./quota.js";
 import { replacedEncryption } from "./target-key.js";
 
 export class PartUploads implements Uploads {
@@ -188,6 +189,7 @@ async function storePart(
   const { name } = scope;
   const bytesMax = part.ciphertext ? ciphertextPartBytesMax : partBytesMax;
   if ((content.size ?? 0) > bytesMax) throw partTooLargeError(number);
+  await precheckQuota(context, { ...scope, size: content.size });
   const upload = new Upload(context, scope);
   const [contentProof, listProof] = [new ContentProof(), new ContentProof()];
   // Only small content has a proof.

@@ -25,6 +25,7 @@ import { Progress } from "../progress.js";
 import { freeFailedUpload } from "./unfinished.js";
 import { commit } from "./commit.js";
 import { Content } from "./content.js";
+import { precheckQuota } from "./quota.js";
 import { uploadIdsOf, withFingerprint } from "./upload-ids.js";
 import { Upload } from "./upload.js";
 
@@ -131,6 +132,7 @@ export async function putContent(
   lifetime.check();
   if (needsPrecheck(options)) await precheckCondition(context, name, options);
   const owner = await ownerOf(context, name, lifetime);
+  await precheckQuota(context, { name, size: source.size, mutation: options.mutation, timeoutMs, lifetime });
   const ids = uploadIdsOf(context, options);
   const scope = { name, owner, upload: ids.upload, timeoutMs, lifetime, progress, resume: options.resume };
   const upload = new Upload(context, { ...scope, shortLease: options.keepOnFailure === false || undefined });
@@ -163,15 +165,16 @@ export async function putContent(
 }
 
 /**
- * Whether a failed put keeps its chunks for resuming. By default it does, unless the disks are full or its condition
- * has failed. Plain text that should have been encrypted never stays.
+ * Whether a failed put keeps its chunks for resuming. By default it does, unless the disks or the quota are full, or
+ * its condition has failed. Plain text that should have been encrypted never stays.
  */
 function keepsChunksAfter(
   { code, details }: QuorumError,
   { keepOnFailure, ownUpload, resume = false }: CheckedPutOptions,
 ): boolean {
   if (ownUpload || details.neededEncryption) return false;
-  return keepOnFailure ?? (code !== "precondition_failed" && (resume || code !== "resource_exhausted"));
+  const lacksRoom = code === "resource_exhausted" || details.quotaExceeded === true;
+  return keepOnFailure ?? (code !== "precondition_failed" && (resume || !lacksRoom));
 }
 
 /**

@@ -24,9 +24,10 @@ import type { LocalReplica } from "../../vote/replica/local-replica.js";
 import type { KeepNotices } from "../../content/files/keep-notices.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
 import type { KeepNotice } from "../../content/pieces/piece-peers.js";
-import type { LargePuts } from "../large-files/large-puts.js";
+import type { LargePutRequest, LargePuts } from "../large-files/large-puts.js";
 import { uploadOf } from "../large-files/manifest-uploads.js";
 import type { VersionHistory } from "../../content/files/history.js";
+import { putWithinQuota, type QuotaCheckOptions } from "./quota-check.js";
 
 /** A put or a delete. `manifest` is the decoded content of a large file. */
 export type ChangeRequest = MutateRequest & {
@@ -38,6 +39,8 @@ export type ChangeRequest = MutateRequest & {
   readonly hasUnusedChunks?: boolean | undefined;
   /** See `Mutation.dry_run`. */
   readonly isDryRun?: boolean | undefined;
+  /** See `Mutation.announced_bytes`. */
+  readonly announcedBytes?: number | undefined;
   readonly checkBase?: TagCheck | undefined;
   /** The put fails with this, unless an earlier attempt has taken effect. */
   readonly refusal?: QuorumError | undefined;
@@ -68,7 +71,7 @@ export class FileChanges {
 
   /**
    * Works like {@link Coordinator.mutate}; a put may be refused as `resource_exhausted` for lack of space on this node.
-   * In a full bucket, a put succeeds only if an earlier attempt has taken effect.
+   * If the quota has no room for it, a put succeeds only if an earlier attempt has taken effect.
    */
   change(request: ChangeRequest, done: Done<ChangedFile>): CancelOperation {
     const { mutate, largePuts, chunks, history, replica } = this.#options;
@@ -94,11 +97,30 @@ export class FileChanges {
     }
     // A large file's own chunks may have filled the disk.
     if (manifest ? chunks.isReserveSpent : chunks.isFull) return this.#refuseForSpace(request, finish);
-    if (request.isDryRun) {
-      done(new QuorumError({ code: "precondition_failed", message: "a dry run stores nothing" }), undefined);
-      return noop;
-    }
-    return manifest ? largePuts.put({ ...request, intent, manifest }, finish) : mutate(request, finish);
+    const { quotaBytes } = bucket;
+    if (quotaBytes === undefined) return this.#put(request, intent, finish);
+    const { isDryRun: dryRun = false, announcedBytes = intent.size } = request;
+    return putWithinQuota<ChangeResult>(
+      this.#options.quotas,
+      {
+        ...{ request, quotaBytes, dryRun, bytes: dryRun ? announcedBytes : intent.size },
+        run: (onDone) => this.#put(request, intent, onDone),
+        // The completion of an upload may be a repeat even without `mayHaveRun`.
+        refuse: (error, onDone) =>
+          !dryRun && (manifest || request.mayHaveRun)
+            ? largePuts.refuseUnlessApplied(request, error, onDone)
+            : failWith(error, onDone),
+      },
+      finish,
+    );
+  }
+
+  #put(request: ChangeRequest, intent: LargePutRequest["intent"], done: Done<ChangeResult>): CancelOperation {
+    const { mutate, largePuts } = this.#options;
+    const { manifest, isDryRun } = request;
+    if (isDryRun)
+      return failWith(new QuorumError({ code: "precondition_failed", message: "a dry run stores nothing" }), done);
+    return manifest ? largePuts.put({ ...request, intent, manifest }, done) : mutate(request, done);
   }
 
   /** Only a node that is full itself makes the refusal final, since what it knows of the others is seconds old. */
@@ -106,8 +128,7 @@ export class FileChanges {
     const { chunks, coordinator, largePuts, self } = this.#options;
     const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout((node) => node === self(), request);
     if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, storageFullError(), done);
-    done(isFinal ? storageFullError() : nearlyFull(self()), undefined);
-    return noop;
+    return failWith(isFinal ? storageFullError() : nearlyFull(self()), done);
   }
 
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
@@ -145,6 +166,11 @@ export class FileChanges {
   }
 }
 
+function failWith(error: QuorumError, done: Done<ChangeResult>): CancelOperation {
+  done(error, undefined);
+  return noop;
+}
+
 /**
  * Whether the file's value certainly has the chunks that this request names. It may be newer, or the work of an earlier
  * attempt with other chunks, such as a completion that listed other parts.
@@ -173,6 +199,7 @@ function replacedRangesOf(
 export interface FileChangesOptions {
   /** Runs the vote, as a change to the file's history if its bucket is versioned. */
   readonly mutate: Coordinator["mutate"];
+  readonly quotas: QuotaCheckOptions;
   readonly largePuts: LargePuts;
   readonly history: Pick<VersionHistory, "idOfCreated">;
   readonly notices: KeepNotices;

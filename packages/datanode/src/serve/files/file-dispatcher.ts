@@ -140,6 +140,7 @@ export class FileDispatcher {
         receipts: request.receipts,
         hasUnusedChunks: request.hasUnusedChunks,
         isDryRun: subject.isDryRun,
+        announcedBytes: request.mutation?.announcedBytes,
         checkBase: call.checkTags,
         refusal: plaintextRefusal(request, bucket, this.#options.store.view),
         keyGuard: keyGuardOf(request),

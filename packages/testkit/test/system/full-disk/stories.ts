@@ -66,8 +66,8 @@ const restoresWithinQuota = (versioning?: "enabled") =>
     await fs.delete("box/a");
     assert.equal(await isOverQuota(), false);
     for (const name of ["good", "after-first"]) await fs.snapshots.delete("box", name);
-    await fs.put("box/b", contentOf(1));
-    assert.equal(await isOverQuota(), true);
+    assert.equal(await isOverQuota(), false);
+    await assert.rejects(fs.put("box/b", contentOf(1)), /past its quota/);
   });
 
 export const stories = {
@@ -136,6 +136,17 @@ export const stories = {
     await fs.stat("box/large");
   }),
 
+  "a quota admits what fits, and no more": story(async ({ fs }) => {
+    await fs.buckets.setSettings("box", { quotaBytes: 1000 });
+    const put = (path: string, bytes: number) => fs.put(`box/${path}`, contentOf(1, bytes));
+    const outcomes = await Promise.allSettled([put("a", 1), put("b", 600), put("c", 600)]);
+    assert.deepEqual(outcomes.map(({ status }) => status).sort(), ["fulfilled", "fulfilled", "rejected"]);
+    await put("d", 300);
+    await assert.rejects(put("e", 300), /past its quota/);
+    await fs.delete("box/d");
+    await put("e", 300);
+  }),
+
   "restored content counts once in a quota": restoresWithinQuota(),
   "restored content counts once in the quota of a versioned bucket": restoresWithinQuota("enabled"),
 
@@ -145,8 +156,7 @@ export const stories = {
     const { file } = await fs.put("box/a", "a mistake");
     await fs.delete("box/a", { versionId: file.versionId });
     assert.equal(await isOverQuota(), false);
-    await fs.put("box/a", contentOf(2));
-    assert.equal(await isOverQuota(), true);
+    await assert.rejects(fs.put("box/a", contentOf(2)), /past its quota/);
   }),
 };
 

@@ -148,6 +148,32 @@ export namespace FileHealth {
   export type UNRECOGNIZED = typeof FileHealth.UNRECOGNIZED;
 }
 
+export interface ClaimQuotaRequest {
+  nodeId: number;
+  bucket: string;
+  /** Of the writes that have ended since the last call that was answered, with whatever outcome. */
+  writtenBytes: number;
+  /** Of the writes that earlier calls have granted, and that have not ended. */
+  runningBytes: number;
+  claims: QuotaClaim[];
+}
+
+export interface QuotaClaim {
+  /** What a write adds to the bucket. */
+  bytes: number;
+  /** Nothing is set aside for it. */
+  dryRun: boolean;
+}
+
+export interface ClaimQuotaResponse {
+  /** One for each claim. */
+  fits: boolean[];
+  /** The node may admit writes without asking, as long as those that it has not reported add up to no more than this. */
+  allowanceBytes: number;
+  /** What counts against the quota now. */
+  usedBytes: number;
+}
+
 export interface JoinRequest {
   /** Empty at the first start of a DataNode that may join any cluster. */
   clusterId: string;
@@ -789,6 +815,269 @@ export interface ListFilesOnNodeResponse {
   page: FilePage | undefined;
   progress: StateSummary | undefined;
 }
+
+function createBaseClaimQuotaRequest(): ClaimQuotaRequest {
+  return { nodeId: 0, bucket: "", writtenBytes: 0, runningBytes: 0, claims: [] };
+}
+
+export const ClaimQuotaRequest: MessageFns<ClaimQuotaRequest> = {
+  encode(message: ClaimQuotaRequest, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.nodeId !== 0) {
+      writer.uint32(8).uint32(message.nodeId);
+    }
+    if (message.bucket !== "") {
+      writer.uint32(18).string(message.bucket);
+    }
+    if (message.writtenBytes !== 0) {
+      writer.uint32(24).uint64(message.writtenBytes);
+    }
+    if (message.runningBytes !== 0) {
+      writer.uint32(32).uint64(message.runningBytes);
+    }
+    for (const v of message.claims) {
+      QuotaClaim.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClaimQuotaRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClaimQuotaRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.nodeId = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bucket = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.writtenBytes = reader.safeUint64();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.runningBytes = reader.safeUint64();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.claims.push(QuotaClaim.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ClaimQuotaRequest>): ClaimQuotaRequest {
+    return ClaimQuotaRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ClaimQuotaRequest>): ClaimQuotaRequest {
+    const message = createBaseClaimQuotaRequest();
+    message.nodeId = object.nodeId ?? 0;
+    message.bucket = object.bucket ?? "";
+    message.writtenBytes = object.writtenBytes ?? 0;
+    message.runningBytes = object.runningBytes ?? 0;
+    message.claims = object.claims?.map((e) => QuotaClaim.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseQuotaClaim(): QuotaClaim {
+  return { bytes: 0, dryRun: false };
+}
+
+export const QuotaClaim: MessageFns<QuotaClaim> = {
+  encode(message: QuotaClaim, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.bytes !== 0) {
+      writer.uint32(8).uint64(message.bytes);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(16).bool(message.dryRun);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QuotaClaim {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuotaClaim();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.bytes = reader.safeUint64();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<QuotaClaim>): QuotaClaim {
+    return QuotaClaim.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<QuotaClaim>): QuotaClaim {
+    const message = createBaseQuotaClaim();
+    message.bytes = object.bytes ?? 0;
+    message.dryRun = object.dryRun ?? false;
+    return message;
+  },
+};
+
+function createBaseClaimQuotaResponse(): ClaimQuotaResponse {
+  return { fits: [], allowanceBytes: 0, usedBytes: 0 };
+}
+
+export const ClaimQuotaResponse: MessageFns<ClaimQuotaResponse> = {
+  encode(message: ClaimQuotaResponse, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.fits.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.fits) {
+        writer.bool(v);
+      }
+      writer.join();
+    }
+    if (message.allowanceBytes !== 0) {
+      writer.uint32(16).uint64(message.allowanceBytes);
+    }
+    if (message.usedBytes !== 0) {
+      writer.uint32(24).uint64(message.usedBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClaimQuotaResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClaimQuotaResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.fits.push(reader.bool());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.fits.push(reader.bool());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.allowanceBytes = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.usedBytes = reader.safeUint64();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ClaimQuotaResponse>): ClaimQuotaResponse {
+    return ClaimQuotaResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ClaimQuotaResponse>): ClaimQuotaResponse {
+    const message = createBaseClaimQuotaResponse();
+    message.fits = object.fits?.map((e) => e) || [];
+    message.allowanceBytes = object.allowanceBytes ?? 0;
+    message.usedBytes = object.usedBytes ?? 0;
+    return message;
+  },
+};
 
 function createBaseJoinRequest(): JoinRequest {
   return {
@@ -5877,6 +6166,19 @@ export const ClusterServiceService = {
       asBuffer(ListFilesOnNodeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListFilesOnNodeResponse => ListFilesOnNodeResponse.decode(value),
   },
+  /**
+   * Asks whether writes fit into a bucket's quota, and reports those that have ended. A DataNode makes one such call at
+   * a time for each bucket.
+   */
+  claimQuota: {
+    path: "/quorumfs.v1.ClusterService/ClaimQuota" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ClaimQuotaRequest): Buffer => asBuffer(ClaimQuotaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ClaimQuotaRequest => ClaimQuotaRequest.decode(value),
+    responseSerialize: (value: ClaimQuotaResponse): Buffer => asBuffer(ClaimQuotaResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ClaimQuotaResponse => ClaimQuotaResponse.decode(value),
+  },
 } as const;
 
 export interface ClusterServiceServer extends UntypedServiceImplementation {
@@ -5890,6 +6192,11 @@ export interface ClusterServiceServer extends UntypedServiceImplementation {
   getFileSystemState: handleServerStreamingCall<GetFileSystemStateRequest, GetFileSystemStateResponse>;
   /** Like GetFileSystemState, for the files that one DataNode holds. */
   listFilesOnNode: handleServerStreamingCall<ListFilesOnNodeRequest, ListFilesOnNodeResponse>;
+  /**
+   * Asks whether writes fit into a bucket's quota, and reports those that have ended. A DataNode makes one such call at
+   * a time for each bucket.
+   */
+  claimQuota: handleUnaryCall<ClaimQuotaRequest, ClaimQuotaResponse>;
 }
 
 export interface ClusterServiceClient extends Client {
@@ -5940,6 +6247,25 @@ export interface ClusterServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ListFilesOnNodeResponse>;
+  /**
+   * Asks whether writes fit into a bucket's quota, and reports those that have ended. A DataNode makes one such call at
+   * a time for each bucket.
+   */
+  claimQuota(
+    request: ClaimQuotaRequest,
+    callback: (error: ServiceError | null, response: ClaimQuotaResponse) => void,
+  ): ClientUnaryCall;
+  claimQuota(
+    request: ClaimQuotaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ClaimQuotaResponse) => void,
+  ): ClientUnaryCall;
+  claimQuota(
+    request: ClaimQuotaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ClaimQuotaResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const ClusterServiceClient = makeGenericClientConstructor(

@@ -199,7 +199,11 @@ export interface Mutation {
     | string
     | undefined;
   /** A put that passes the checks of rights, quota and space fails as PRECONDITION_FAILED, without a vote. */
-  dryRun?: boolean | undefined;
+  dryRun?:
+    | boolean
+    | undefined;
+  /** For a dry run: the quota is checked for a file of this size. */
+  announcedBytes?: number | undefined;
 }
 
 /**
@@ -1381,6 +1385,7 @@ function createBaseMutation(): Mutation {
     upload: undefined,
     keepTagsOf: undefined,
     dryRun: undefined,
+    announcedBytes: undefined,
   };
 }
 
@@ -1415,6 +1420,9 @@ export const Mutation: MessageFns<Mutation> = {
     }
     if (message.dryRun !== undefined) {
       writer.uint32(72).bool(message.dryRun);
+    }
+    if (message.announcedBytes !== undefined) {
+      writer.uint32(80).uint64(message.announcedBytes);
     }
     return writer;
   },
@@ -1512,6 +1520,14 @@ export const Mutation: MessageFns<Mutation> = {
             message.dryRun = reader.bool();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.announcedBytes = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1543,6 +1559,7 @@ export const Mutation: MessageFns<Mutation> = {
     message.upload = object.upload ?? undefined;
     message.keepTagsOf = object.keepTagsOf ?? undefined;
     message.dryRun = object.dryRun ?? undefined;
+    message.announcedBytes = object.announcedBytes ?? undefined;
     return message;
   },
 };
