@@ -2231,6 +2231,11 @@ export interface Protection {
   readonly cost: number;
   /** How many bytes the cluster could hold if all files used this scheme. */
   readonly usableBytes: number;
+  /**
+   * Only in a plan's `before` and `after`: about how many more bytes of such files fit until the first disk is full.
+   * Negative if the change itself does not fit. Absent if no DataNode has reported its space.
+   */
+  readonly roomBytes?: number | undefined;
   /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
   readonly survives: Failures;
   readonly content: Failures;
@@ -2247,6 +2252,8 @@ export interface StorePlan {
   readonly after: Protection;
   /** The protection of each storage class after the change. */
   readonly classes: Readonly<Record<string, Protection>>;
+  /** Like `before.roomBytes`, for N copies. Small files stay that, and new ones are until they are converted. */
+  readonly copiesRoomBytes?: number | undefined;
   /** Human-readable obstacles. */
   readonly warnings: readonly string[];
 }
@@ -4632,6 +4639,8 @@ export interface ClusterStatus {
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
   readonly defaultScheme?: string;
+  /** About how many more bytes of files fit in that way until the first disk is full. Absent if that is unknown. */
+  readonly roomBytes?: number;
   /** How many failures the leading SuperNode's `--survive` asks for, which an existing cluster may not meet. */
   readonly askedToSurvive?: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */

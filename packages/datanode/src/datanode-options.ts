@@ -42,6 +42,8 @@ export interface DataNodeOptions {
   readonly content: ContentFiles;
   /** If set, capacity and free space are those of `content`, and `disk` is reported apart. Default: false. */
   readonly hasMetadataDirectory?: boolean;
+  /** Of the volume with the chunks. Without it, the node counts as the only one there, but for its `processes`. */
+  readonly volumeId?: string;
   /** The caller closes them. Without them, the node does not notice a disk that hangs. */
   readonly volumes?: VolumeProbes;
   /** The stores that earlier runs have set aside. Without it, they do not count as part of the quarantine. */

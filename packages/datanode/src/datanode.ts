@@ -97,8 +97,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const wasBusy = () => serve.loadMeter.wasBusy;
   const sync = () => maintain.syncStatus;
   const hasCaughtUp = () => maintain.catchUp.hasCaughtUp;
-  const shareOfVolume = (volumeBytes: number) =>
-    Math.floor(volumeBytes / (config.processesOnVolume ?? config.processes));
+  const parts = config.processesOnVolume ?? config.processes;
+  const shareOfVolume = (volumeBytes: number) => Math.floor(volumeBytes / parts);
   const dataVolume = options.hasMetadataDirectory ? options.content : options.disk;
   const fetchNewerLayout = async () => cluster.follow();
 
@@ -383,6 +383,9 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
           auditHandover: handover?.status ?? { isOwed: false, obstacle: "" },
           diskUsedBytes: shareOfVolume(load.diskUsedBytes),
           diskFreeBytes: shareOfVolume(load.diskFreeBytes),
+          ...(options.volumeId !== undefined && {
+            volume: { id: options.volumeId, totalBytes: load.diskUsedBytes + load.diskFreeBytes, parts },
+          }),
         };
       },
       diskFault,

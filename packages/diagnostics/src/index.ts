@@ -24,6 +24,7 @@ export {
   describeStorePlan,
   failuresText,
   recordsLimitText,
+  roomText,
   schemeText,
 } from "./store-description.js";
 export { survivalLine } from "./survival-description.js";

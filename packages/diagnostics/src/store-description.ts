@@ -27,6 +27,13 @@ export function describeProtection(protection: Protection): string {
   return `${schemeText(protection)}: ${costText(cost)} the size on disk; ${loss}${machines}`;
 }
 
+/** Such as `room for 2.0 TiB more`, or `does not fit: …`. */
+export function roomText({ roomBytes }: Protection): string {
+  if (roomBytes === undefined) return "the free space is unknown";
+  if (roomBytes >= 0) return `room for ${formatBytes(roomBytes)} more`;
+  return `does not fit: the disks lack room for about ${formatBytes(-roomBytes)} of the files`;
+}
+
 /** A note for schemes whose shards survive more failures than the files' records do. Otherwise undefined. */
 export function recordsLimitText({ scheme, content, survives }: Protection): string | undefined {
   if (failuresText(content) === failuresText(survives)) return undefined;
@@ -47,7 +54,7 @@ export function describeStorePlan({ store, before, after, classes, warnings }: S
     `store ${describeProtection(after)}`,
     ...(before.scheme === after.scheme ? [] : [`instead of ${describeProtection(before)}`]),
     ...Object.entries(classes).map(([name, protection]) => `class ${name} as ${describeProtection(protection)}`),
-    `the cluster would hold ${formatBytes(after.usableBytes)} of such files`,
+    `${(after.roomBytes ?? 0) < 0 ? "warning: the result" : "afterwards,"} ${roomText(after)}`,
     ...(protections.some(({ scheme }) => scheme !== "default")
       ? [`${afterText(store.afterMs)}; files below 256 KiB remain N copies`]
       : []),

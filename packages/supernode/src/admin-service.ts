@@ -18,6 +18,8 @@ import type { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
 import { requireLayout } from "./cluster/forming.js";
 import type { LayoutDriver } from "./layout/layout-driver.js";
+import { roomBytesOf, type Shares, sharesOf, sizedMembers, spreadOf } from "./layout/room.js";
+import { targetsOf } from "./layout/shard-tables.js";
 import type { SnapshotScheduler } from "./snapshots/scheduler.js";
 
 export interface AdminServiceOptions {
@@ -68,7 +70,7 @@ export function adminRoutes(options: AdminServiceOptions): readonly Route[] {
     unaryRoute(AdminServiceService.setBucketStore, async (request, { principal }) => ({
       bucket: await buckets.setStore(request, describePrincipal(principal)),
     })),
-    unaryRoute(AdminServiceService.planBucketStore, (request) => buckets.planStore(request)),
+    unaryRoute(AdminServiceService.planBucketStore, (request, { signal }) => buckets.planStore(request, signal)),
     unaryRoute(AdminServiceService.listNodes, async () => ({ nodes: state.nodes })),
     unaryRoute(AdminServiceService.getStatus, async (_request, { principal }) => statusFor(principal, options)),
   ];
@@ -95,17 +97,32 @@ function statusFor(principal: Principal | undefined, options: AdminServiceOption
     authorityExpiresAtMs: options.authorityExpiresAtMs,
     askedToSurvive: options.askedToSurvive,
     failingSchedules: problems.size > 0 ? { problems } : undefined,
+    roomBytes: roomForNewFiles(state),
     suspectNodes: options.keys.suspectNodes().map(({ id }) => id),
   };
 }
 
 /** Computed once for each revision, since status is polled. */
-const usesByView = new WeakMap<Cluster, readonly SchemeUse[]>();
+const sharesByView = new WeakMap<Cluster, Shares>();
+/** The same, and again if the nodes turn out to share a volume. */
+const usesByView = new WeakMap<Cluster, { readonly capacities: string; readonly uses: readonly SchemeUse[] }>();
+
+function roomForNewFiles(state: ClusterState): number | undefined {
+  const { cluster, layout, defaultStore } = state;
+  if (!layout) return undefined;
+  const shares = () => sharesOf(spreadOf(state, targetsOf(state, layout)), defaultStore?.scheme);
+  return roomBytesOf(state, sharesByView.getOrInsertComputed(cluster, shares));
+}
 
 function schemesFor(principal: Principal | undefined, state: ClusterState): SchemeUses | undefined {
   const { cluster, layout, buckets } = state;
   if (!layout || !buckets.some(({ store }) => store)) return undefined;
-  const all = usesByView.getOrInsertComputed(cluster, () => schemeUses(state, layout));
+  const capacities = sizedMembers(state)
+    .map(({ capacityBytes }) => capacityBytes)
+    .join();
+  const known = usesByView.get(cluster);
+  const all = known?.capacities === capacities ? known.uses : schemeUses(state, layout);
+  usesByView.set(cluster, { capacities, uses: all });
   const visible = all.map((use) => ({ ...use, buckets: use.buckets.filter((name) => maySee(principal, name)) }));
   return { uses: visible.filter((use) => use.buckets.length > 0) };
 }

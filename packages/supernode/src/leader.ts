@@ -305,6 +305,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   declareGateways(gauges, gatewayList);
   const buckets = new Buckets({
     state,
+    queries,
     hasMinioRules: config.hasMinioRules,
     auditModes,
     changes,
@@ -384,7 +385,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...passes.routes,
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
-    ...protectionRoutes({ state, changes, layoutChanges, driver, roster, notice }),
+    ...protectionRoutes({ state, queries, changes, layoutChanges, driver, roster, notice }),
     ...appliedFileRoutes({ access: keys.state, changes }),
     ...accessRoutes({
       keys,

@@ -1,6 +1,6 @@
 import type { ProtectionPlan } from "@quorumfs/client";
-import { countText, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
-import { describeProtection } from "@quorumfs/diagnostics";
+import { countText, invalidArgument, QuorumError } from "@quorumfs/core";
+import { describeProtection, roomText } from "@quorumfs/diagnostics";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { applyFlags, followToEnd } from "../layout/apply-change.js";
@@ -59,7 +59,7 @@ function changesNothing({ before, after, layout, buckets }: ProtectionPlan): boo
 function planText(plan: ProtectionPlan): string {
   const { before, after, layout, buckets } = plan;
   const row = (label: string, one: typeof before) =>
-    `${label.padEnd(6)} N = ${one.replicas}, ${describeProtection(one)}; room for ${formatBytes(one.usableBytes)}`;
+    `${label.padEnd(6)} N = ${one.replicas}, ${describeProtection(one)}; ${roomText(one)}`;
   const names = [...buckets.slice(0, bucketsShownMax), ...(buckets.length > bucketsShownMax ? ["…"] : [])];
   const steps = [
     row("after", after),

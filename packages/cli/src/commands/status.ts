@@ -126,7 +126,13 @@ export const status = command({
  */
 function protectionTable({ protection, coding, nodes }: ClusterStatus): string | undefined {
   if (!protection || !coding) return undefined;
-  const rawBytes = nodes.reduce((sum, { role, capacityBytes }) => sum + (role === "active" ? capacityBytes : 0), 0);
+  // The capacity of DataNodes that share a volume may be that of the whole volume.
+  const rawBytes = nodes
+    .filter(({ role }) => role === "active")
+    .map(({ capacityBytes, load }) =>
+      Math.min(capacityBytes, load ? load.diskUsedBytes + load.diskFreeBytes : Infinity),
+    )
+    .reduce((sum, bytes) => sum + bytes, 0);
   const table = tableText(
     ["STORE", "COST", "USABLE", "SURVIVES", "BUCKETS"],
     protection.map((scheme) => [

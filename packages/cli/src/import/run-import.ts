@@ -87,7 +87,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   try {
     if (verify) await compare(run, { readsContent: values.content, accounts });
     else {
-      await plan(run);
+      await plan(run, { withRoom: isDryRun });
       if (report.planned.bytes > report.planned.versions * largeVersionBytes) tuneHeap("large transfers");
       await (isDryRun ? work.check() : follow ? followChanges(run) : copyAndEnd(run));
     }
@@ -97,9 +97,12 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   requireWhole(report.judgement);
 }
 
-async function plan({ context: { printer }, work, report }: Run): Promise<void> {
+async function plan(
+  { context: { printer }, work, report }: Run,
+  options: { readonly withRoom: boolean },
+): Promise<void> {
   const endDisplay = printer.progress(() => "listing both sides for the plan");
-  await work.plan().finally(endDisplay);
+  await work.plan(options).finally(endDisplay);
   const { planned, problems, remarks } = report;
   await printer.line(
     { event: "plan", ...planned, problems, remarks },

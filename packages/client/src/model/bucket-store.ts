@@ -40,6 +40,11 @@ export interface Protection {
   readonly cost: number;
   /** How many bytes the cluster could hold if all files used this scheme. */
   readonly usableBytes: number;
+  /**
+   * Only in a plan's `before` and `after`: about how many more bytes of such files fit until the first disk is full.
+   * Negative if the change itself does not fit. Absent if no DataNode has reported its space.
+   */
+  readonly roomBytes?: number | undefined;
   /** After these failures, all files can still be read and written. The smaller of `content` and `records`. */
   readonly survives: Failures;
   readonly content: Failures;
@@ -57,6 +62,8 @@ export interface StorePlan {
   readonly after: Protection;
   /** The protection of each storage class after the change. */
   readonly classes: Readonly<Record<string, Protection>>;
+  /** Like `before.roomBytes`, for N copies. Small files stay that, and new ones are until they are converted. */
+  readonly copiesRoomBytes?: number | undefined;
   /** Human-readable obstacles. */
   readonly warnings: readonly string[];
 }
@@ -78,12 +85,14 @@ export function fromBucketStoreChange({ scheme, afterMs, classes = {} }: BucketS
   return { scheme, afterMs, classes: new Map(Object.entries(classes).map(([name, text]) => [name, text ?? ""])) };
 }
 
-export function toStorePlan({ store, before, after, classes, warnings }: PlanBucketStoreResponse): StorePlan {
+export function toStorePlan(response: PlanBucketStoreResponse): StorePlan {
+  const { store, before, after, classes, copiesRoomBytes, warnings } = response;
   return {
     store: toBucketStoreInfo(required(store, "store")),
     before: toProtection(before),
     after: toProtection(after),
     classes: Object.fromEntries([...classes].map(([name, protection]) => [name, toProtection(protection)])),
+    copiesRoomBytes,
     warnings,
   };
 }

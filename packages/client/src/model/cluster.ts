@@ -26,6 +26,8 @@ export interface ClusterStatus {
   readonly replicas: number;
   /** The scheme that new buckets get, such as `6+3`. Absent if they get N copies. */
   readonly defaultScheme?: string;
+  /** About how many more bytes of files fit in that way until the first disk is full. Absent if that is unknown. */
+  readonly roomBytes?: number;
   /** How many failures the leading SuperNode's `--survive` asks for, which an existing cluster may not meet. */
   readonly askedToSurvive?: number;
   /** `off`: anyone who can reach a port has full access. `optional`: callers without TLS have full access. */
@@ -74,6 +76,7 @@ export function toClusterStatus(response: GetStatusResponse): ClusterStatus {
     ...(response.suspectNodes.length > 0 && { suspectNodes: response.suspectNodes }),
     replicas: cluster.replicas,
     ...(cluster.defaultStore?.scheme && { defaultScheme: schemeName(cluster.defaultStore.scheme) }),
+    ...(response.roomBytes !== undefined && { roomBytes: response.roomBytes }),
     ...(response.askedToSurvive !== undefined && { askedToSurvive: response.askedToSurvive }),
     tls: tlsModes[cluster.tls] ?? "required",
     ...(response.authorityExpiresAtMs !== undefined && { authorityExpiresAt: wallDate(response.authorityExpiresAtMs) }),

@@ -5,6 +5,7 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { KeyRecord } from "@quorumfs/client/keys";
 import { comparePaths, type CopyJudgement, type KeyVersion, keyVersionText } from "@quorumfs/core";
+import { judgeRoom, type PlannedBytes } from "../room.js";
 import { unlessDenied, unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
 import { chooseSnapshot } from "./choose-snapshot.js";
@@ -60,6 +61,7 @@ export async function restoreSnapshot(
     dryRun,
     tell: (text) => reporter.note(text),
   });
+  const planned: PlannedBytes[] = [];
   for (const saved of buckets) {
     const bucket = part?.to ?? saved.name;
     const before = await unlessMissing(cluster.buckets.info(bucket, call));
@@ -78,9 +80,18 @@ export async function restoreSnapshot(
     }
     const settings = new SettingsRestorer(restoration, status);
     const target = await settings.prepare(closure);
+    const bytesBefore = result.bytes;
     await restoreFiles(restoration, { repository, namedKeys, target });
+    planned.push({
+      bucket,
+      bytes: result.bytes - bytesBefore,
+      scheme: before ? undefined : saved.settings.store?.scheme,
+    });
     await settings.finish();
   }
+  const room = dryRun && (await judgeRoom(cluster, planned, call));
+  if (room && room.part) judgement.lose({ ...room, part: room.part });
+  else if (room) judgement.remark(room);
 
   if (path !== "" && options.files && run.progress.files + result.damaged === 0) {
     const message = `snapshot ${id} has no file or directory ${part?.bucket}/${path}; choose another with --snapshot`;

@@ -33,6 +33,7 @@ import { type Survey, surveyBucket } from "./survey.js";
 import { TargetBucket } from "./target-bucket.js";
 import { Turns } from "./turns.js";
 import { type VerifyCounts, verifyKey } from "./verify-key.js";
+import { judgeRoom } from "../room.js";
 import { isCopyOf } from "../history/version.js";
 import { withHistories } from "../history/walk.js";
 
@@ -87,6 +88,7 @@ interface Selection {
 interface Surveyed {
   readonly losses: SourceLosses;
   readonly facts: BucketFacts;
+  readonly missingBytes: number;
 }
 
 export class Import {
@@ -115,8 +117,12 @@ export class Import {
     return this.#turns.lost.aborted;
   }
 
-  /** Reports what an import would do, and what it cannot carry over. Writes nothing. */
-  async plan(): Promise<void> {
+  /**
+   * Reports what an import would do, and what it cannot carry over. Writes nothing.
+   *
+   * @param options.withRoom also report whether it fits onto the disks
+   */
+  async plan({ withRoom = false } = {}): Promise<void> {
     const { accounts, cluster, call, onEvent } = this.#options;
     const obstacle = await obstacleToOrigins(cluster, call);
     if (obstacle !== undefined) {
@@ -139,6 +145,9 @@ export class Import {
     if (selection.plan.accounts) await onEvent({ event: "accounts", ...selection.plan.accounts });
     if (isMinio) await onEvent({ event: "finding", subject: "MinIO", message: hiddenKeysMessage });
     await this.#report(selection.plan.findings);
+    const planned = [...this.#surveyed].map(([bucket, { missingBytes: bytes }]) => ({ bucket, bytes }));
+    const room = withRoom && (await judgeRoom(cluster, planned, call));
+    if (room) await this.#report([room]);
   }
 
   /** Follows {@link plan}, and writes nothing. @throws QuorumError `precondition_failed` if {@link copy} would stop */
@@ -231,7 +240,7 @@ export class Import {
     const { facts } = pass.source;
     const losses = new SourceLosses(facts.name);
     const survey = await surveyBucket(pass, losses);
-    this.#surveyed.set(facts.name, { losses, facts });
+    this.#surveyed.set(facts.name, { losses, facts, missingBytes: survey.missingBytes });
     return survey;
   }
 

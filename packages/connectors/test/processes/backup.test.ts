@@ -46,6 +46,8 @@ interface RunOptions {
   readonly on?: Cluster;
   /** False: as if the key were no operator's. */
   readonly keepsTimes?: boolean;
+  /** As if the disks had only this much room. */
+  readonly roomBytes?: number;
   /** Runs before each read and put of the command. */
   readonly before?: (name: string) => unknown;
   /** Runs before each delete and purge of the command. */
@@ -54,7 +56,7 @@ interface RunOptions {
 
 /** Runs `quorumfs backup COMMAND PLACE ...`. The clock advances by a second for each run. */
 async function backup(command: string, args: readonly string[] = [], options: RunOptions = {}) {
-  const { on = source, before, beforeDelete, keepsTimes = true } = options;
+  const { on = source, before, beforeDelete, keepsTimes = true, roomBytes } = options;
   nowMs += 1000;
   const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => nowMs });
   const connectTo = async (): Promise<QuorumFs> => {
@@ -62,6 +64,7 @@ async function backup(command: string, args: readonly string[] = [], options: Ru
     const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];
     const status = client.status.bind(client);
     if (!keepsTimes) client.status = async () => ({ ...(await status()), key: { name: "app", allow: ["all:*"] } });
+    if (roomBytes) client.buckets.planStore = async () => ({ after: { roomBytes }, copiesRoomBytes: roomBytes });
     return Object.assign(client, {
       read: async (...call: Parameters<typeof read>) => (await before?.(call[0]), read(...call)),
       put: async (...call: Parameters<typeof put>) => (await before?.(call[0]), put(...call)),
@@ -323,6 +326,14 @@ describe("restore", () => {
     expect(await backup("restore", [], on)).toMatchObject({ code: 9, unchanged: 0, conflicts: 1 });
     expect(await backup("restore", ["--overwrite"], on)).toMatchObject({ code: 0, restored: 1 });
     expect(content.equals((await client.get("files/a")).content)).toBe(true);
+  });
+
+  test("a dry run says whether the files fit", async () => {
+    await putAll({ a: "12345" });
+    await create();
+    const dryRun = (options) => backup("restore", [bucket, "--dry-run"], { on: target, ...options });
+    expect(await dryRun({})).toMatchObject({ code: 0, err: expect.stringContaining("5 B fit") });
+    expect(await dryRun({ roomBytes: 4 })).toMatchObject({ code: 9, err: expect.stringContaining("5 B do not fit") });
   });
 
   test("lists the settings that an existing bucket lacks, unless only a path is asked for", async () => {

@@ -29,7 +29,7 @@ export interface ClusterView {
   /** What may fail now, such as `survives the loss of any 1 machine`; null while that is unknown. */
   readonly survival: string | null;
   /** How a new bucket stores large files: its erasure coding, or null for N copies, and the disk bytes for each byte. */
-  readonly newFiles: { readonly scheme: string | null; readonly cost: number };
+  readonly newFiles: { readonly scheme: string | null; readonly cost: number; readonly roomBytes: number | null };
   /** Health messages, worst first; at least one. */
   readonly conditions: readonly Condition[];
   /** Sorted by id. */

@@ -179,6 +179,6 @@ async function readStoreRequest(context: RequestContext): Promise<BucketStoreCha
   return { ...(scheme !== undefined && { scheme }), ...(afterMs !== undefined && { afterMs }) };
 }
 
-function protectionView({ cost, usableBytes, survives }: Protection): ProtectionView {
-  return { cost, usableBytes, survives };
+function protectionView({ cost, roomBytes, survives }: Protection): ProtectionView {
+  return { cost, roomBytes: roomBytes ?? null, survives };
 }

@@ -40,8 +40,12 @@ export function clusterView(facts: {
   };
 }
 
-function newFilesView({ replicas, defaultScheme: scheme }: ClusterStatus): ClusterView["newFiles"] {
-  return { scheme: scheme ?? null, cost: costOf({ replicas, store: { scheme: scheme ?? "default" } }) };
+function newFilesView({ replicas, defaultScheme: scheme, roomBytes }: ClusterStatus): ClusterView["newFiles"] {
+  return {
+    scheme: scheme ?? null,
+    cost: costOf({ replicas, store: { scheme: scheme ?? "default" } }),
+    roomBytes: roomBytes ?? null,
+  };
 }
 
 function codingView(coding: CodingInfo): CodingView {
@@ -59,7 +63,7 @@ const emptyView: Omit<ClusterView, "atMs" | "conditions" | "headline"> = {
   replicas: 0,
   layout: null,
   survival: null,
-  newFiles: { scheme: null, cost: 1 },
+  newFiles: { scheme: null, cost: 1, roomBytes: null },
   nodes: [],
   machines: [],
   outages: [],

@@ -22,6 +22,7 @@ import {
   processProbe,
   releaseBallastIfFull,
   type Running,
+  volumeIdOf,
 } from "@quorumfs/service/process";
 import { openTracing } from "@quorumfs/service/tracing";
 import {
@@ -295,6 +296,7 @@ async function startRun(
       volumes,
       setAsideStores: setAsideStoresIn(config.dataDirectory, storesDirectory),
       spareDirectory: spareDirectoryAt(spare),
+      volumeId: await volumeIdOf(join(config.dataDirectory, "chunks")),
       hasMetadataDirectory: config.metadataDirectory !== undefined,
       auditFiles: await openAuditFilesWithKeyCopy({
         directory: join(config.dataDirectory, "audit"),

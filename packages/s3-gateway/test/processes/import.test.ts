@@ -72,6 +72,7 @@ describeWith("minio")("quorumfs import", () => {
     expect(code).toBe(0);
     expect(events[0]).toMatchObject({ event: "bucket", exists: false, versions: 1, markers: 1, missing: 2 });
     expect(events[1]).toMatchObject({ event: "remark", message: expect.stringMatching(/^unfinished .* begun/) });
+    expect(events.at(-2)).toMatchObject({ event: "remark", message: expect.stringMatching(/^1 B fit: there is room/) });
     await expect(cluster.admin.buckets.info(Bucket)).rejects.toMatchObject({ code: "not_found" });
 
     expect(await runFrom(proxy.url, minio.environment)).toMatchObject({ ...succeeds, last: { copied: 2 } });

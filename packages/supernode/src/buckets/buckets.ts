@@ -25,6 +25,7 @@ import {
   actionsToChange,
   requireAction,
   rightsToChange,
+  type CancelSignal,
   type Semaphore,
 } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
@@ -45,7 +46,9 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import { requireLayout } from "../cluster/forming.js";
 import type { RequestLog } from "../cluster/request-log.js";
 import type { Notice } from "../events/event-log.js";
+import { bytesIn } from "../layout/room.js";
 import { requireRevision } from "../revisions.js";
+import type { StateQueries } from "../state/state-queries.js";
 import { auditModeText, checkAuditMode } from "./audit-mode.js";
 import { requireRoomForBucket } from "./limits.js";
 import { withSettings } from "./published-settings.js";
@@ -57,6 +60,7 @@ export interface BucketsOptions {
   readonly state: ClusterState;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
+  readonly queries: StateQueries;
   readonly requests: RequestLog;
   readonly auditModes: FormerAuditModes;
   readonly initialNodes: number;
@@ -104,14 +108,16 @@ export class Buckets {
   }
 
   /** @throws QuorumError as {@link setStore} does, except for `not_found` */
-  async planStore(request: PlanBucketStoreRequest): Promise<PlanBucketStoreResponse> {
-    const { state, initialNodes } = this.#options;
+  async planStore(request: PlanBucketStoreRequest, signal: CancelSignal): Promise<PlanBucketStoreResponse> {
+    const { state, queries, initialNodes } = this.#options;
     const { name, change = noStoreChange } = request;
     checkBucketName(name);
     const layout = requireLayout(state, initialNodes);
     const bucket = state.bucket(name);
     const firstQuorums = bucket ? firstQuorumsOf(bucket, state.replicas) : quorumsOf(request, state.replicas);
-    return previewStore(state, layout, { name, change, quorums: quorumsFor(firstQuorums, layout.replicas) });
+    const quorums = quorumsFor(firstQuorums, layout.replicas);
+    const heldBytes = () => bytesIn(bucket ? [bucket] : [], { queries, signal });
+    return await previewStore(state, layout, { name, change, quorums, heldBytes });
   }
 
   /**

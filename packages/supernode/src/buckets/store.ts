@@ -21,6 +21,7 @@ import {
 import type { BucketStore, BucketStoreChange, PlanBucketStoreResponse, SchemeUse, ShardTables } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import { protectionOf } from "../layout/protection.js";
+import { roomBytesOf, sharesOf, sizedMembers } from "../layout/room.js";
 import { currentTableOptions, planTable, type TableOptions, targetsOf, withTables } from "../layout/shard-tables.js";
 import { requireRoomForClasses } from "./limits.js";
 
@@ -87,21 +88,26 @@ function storeOf(state: ClusterState, name: string): BucketStore | undefined {
 }
 
 /** What a change would cost and protect against. @param quorums the bucket's, for the layout's N */
-export function previewStore(
+export async function previewStore(
   state: ClusterState,
   layout: Layout,
-  request: StoreRequest & { readonly quorums: QuorumSettings },
-): PlanBucketStoreResponse {
+  request: StoreRequest & { readonly quorums: QuorumSettings; readonly heldBytes: () => Promise<number> },
+): Promise<PlanBucketStoreResponse> {
   const { store, shardTables } = planStore(state, layout, request);
-  const placement = { members: state.members, targets: targetsOf(state, layout) };
+  const placement = { members: sizedMembers(state), targets: targetsOf(state, layout) };
+  const spread = { ...placement, tables: shardTables.tables };
+  const schemeBefore = storeOf(state, request.name)?.scheme;
+  const [from, to] = [sharesOf(spread, schemeBefore), sharesOf(spread, store.scheme)];
+  const bytes = sameScheme(schemeBefore, store.scheme) ? 0 : await request.heldBytes();
   const protectionUnder = (scheme: Scheme | undefined) =>
     protectionOf(placement, request.quorums, scheme && tableOf(shardTables.tables, scheme));
   const down = currentTableOptions(state, layout).nodes.filter(({ id }) => state.healthOf(id) === "down");
   const blockingNodes = schemesOf([store]).length > 0 ? down : [];
   return {
     store,
-    before: protectionUnder(storeOf(state, request.name)?.scheme),
-    after: protectionUnder(store.scheme),
+    before: { ...protectionUnder(schemeBefore), roomBytes: roomBytesOf(state, from) },
+    after: { ...protectionUnder(store.scheme), roomBytes: roomBytesOf(state, to, [{ bytes, from, to }]) },
+    copiesRoomBytes: roomBytesOf(state, sharesOf(spread, undefined)),
     classes: new Map(store.classes.map(({ name, scheme }) => [name, protectionUnder(scheme)])),
     warnings: blockingNodes.map(
       ({ id }) => `${state.nameOf(id)} is down: chunks that need it are not converted until it is back`,
@@ -111,7 +117,7 @@ export function previewStore(
 
 /** The protection of all buckets and their classes. Those with the same scheme and quorums share an entry. */
 export function schemeUses(state: ClusterState, layout: Layout): readonly SchemeUse[] {
-  const placement = { members: state.members, targets: targetsOf(state, layout) };
+  const placement = { members: sizedMembers(state), targets: targetsOf(state, layout) };
   const uses = new Map<string, SchemeUse>();
   for (const bucket of state.buckets.filter(({ name }) => !isInternalBucket(name))) {
     const quorums = quorumsFor(firstQuorumsOf(bucket, state.replicas), layout.replicas);

@@ -50,6 +50,7 @@ import { outdatedMessage, revisionsPerChange } from "./identity.js";
 import { layoutFromWire } from "./layout-wire.js";
 import { distantBucketId, mostMachines, rangesMax } from "./lineage.js";
 import { type FormerNode, type Member, roleToWire } from "./member.js";
+import { withOwnPart } from "./shared-volumes.js";
 import { ForeignNodes } from "./foreign-nodes.js";
 
 /** What a member's heartbeats have reported since it joined. */
@@ -455,7 +456,11 @@ export class ClusterState {
   ): void {
     const before = this.#observations.get(id);
     if (!before) return;
-    const { load = before.load, revision, commits } = beat;
+    const { revision, commits } = beat;
+    const others = this.members.flatMap((one) =>
+      one.id === id || one.role === "lost" ? [] : this.#observations.get(one.id)?.load,
+    );
+    const load = beat.load ? withOwnPart(beat.load, [beat.load, ...others]) : before.load;
     const synced = new Map(beat.synced.map(({ partition, layout }) => [partition, layout]));
     this.#observations.set(id, { ...before, load, revision, synced, keysRevision: beat.keysRevision });
     if (beat.unreached) this.#unreached.set(id, beat.unreached);

@@ -21,6 +21,7 @@ import type { ClusterState } from "../cluster/cluster-state.js";
 import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { Plan } from "../layout/plan.js";
 import { protectionOf } from "../layout/protection.js";
+import { sizedMembers } from "../layout/room.js";
 import { tableOptionsFor, targetsOf } from "../layout/shard-tables.js";
 import { convertedBuckets, defaultStoreWith } from "./default-store.js";
 import {
@@ -60,7 +61,12 @@ export async function propose(
   const goal = completeGoal(wanted, { ...survived, ...before.records, zones: survived.zones });
   const plan = await planRecords(layoutChanges, goal);
   const { targets, tables } = plan;
-  const prospect = { members: state.members, targets, tables, tableOptions: tableOptionsFor(state, layout, plan) };
+  const prospect = {
+    members: sizedMembers(state),
+    targets,
+    tables,
+    tableOptions: tableOptionsFor(state, layout, plan),
+  };
   requireRecordsMeet(prospect, goal);
   const table = wanted.scheme === undefined ? chooseTable(prospect, goal) : namedTable(prospect, wanted.scheme);
   const after = protectionIn(prospect, table);
@@ -86,7 +92,7 @@ export function goalText({ disks, machines, zones }: Failures): string {
 
 function currentProtection(state: ClusterState, layout: Layout): Protection {
   const scheme = state.defaultStore?.scheme;
-  const placement = { members: state.members, targets: targetsOf(state, layout) };
+  const placement = { members: sizedMembers(state), targets: targetsOf(state, layout) };
   const quorums = completeQuorum({ replicas: layout.replicas });
   return protectionOf(placement, quorums, scheme && tableOf(tablesInUse(state), scheme));
 }

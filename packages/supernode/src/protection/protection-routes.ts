@@ -1,5 +1,6 @@
 /** The routes behind `quorumfs protect`. */
 import {
+  type CancelSignal,
   countText,
   describePrincipal,
   maySee,
@@ -13,6 +14,7 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { AdminServiceService, type Failures, type ProtectionGoal } from "@quorumfs/proto";
+import { schemeText } from "../buckets/store.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Notice } from "../events/event-log.js";
 import type { Roster } from "../group/roster.js";
@@ -20,12 +22,15 @@ import { estimateMs } from "../layout/eta.js";
 import type { LayoutChanges } from "../layout/layout-changes.js";
 import type { LayoutDriver } from "../layout/layout-driver.js";
 import { planToWire } from "../layout/planning.js";
-import { withTables } from "../layout/shard-tables.js";
+import { bytesIn, type Conversion, roomBytesOf, sharesOf, spreadOf } from "../layout/room.js";
+import { targetsOf, withTables } from "../layout/shard-tables.js";
+import type { StateQueries } from "../state/state-queries.js";
 import { defaultStoreWith } from "./default-store.js";
 import { goalText, type Proposal, propose } from "./proposal.js";
 
 export interface ProtectionRoutesOptions {
   readonly state: ClusterState;
+  readonly queries: StateQueries;
   /** The lock that serializes all changes to the cluster. */
   readonly changes: Semaphore;
   readonly layoutChanges: LayoutChanges;
@@ -38,12 +43,14 @@ export function protectionRoutes(options: ProtectionRoutesOptions): readonly Rou
   const { state, changes, layoutChanges, driver } = options;
   const proposalFor = (goal: ProtectionGoal = {}): Promise<Proposal> => propose(state, layoutChanges, goal);
   return [
-    unaryRoute(AdminServiceService.planProtection, async (request, { principal }) => {
-      const { goal, before, after, plan, converted, weaker } = await proposalFor(request.goal);
+    unaryRoute(AdminServiceService.planProtection, async (request, { principal, signal }) => {
+      const proposal = await proposalFor(request.goal);
+      const { goal, before, after, plan, converted, weaker } = proposal;
+      const room = await roomOf(proposal, options, signal);
       const isVisible = (bucket: string) => maySee(principal, bucket);
       return {
-        before,
-        after,
+        before: { ...before, roomBytes: room.beforeBytes },
+        after: { ...after, roomBytes: room.afterBytes },
         replicasBefore: plan.base.replicas,
         layout: planToWire(plan, estimateMs(plan, state.changes)),
         buckets: converted.map(({ name }) => name).filter(isVisible),
@@ -66,6 +73,31 @@ export function protectionRoutes(options: ProtectionRoutesOptions): readonly Rou
       return { change: change && driver.describe(change) };
     }),
   ];
+}
+
+/** A change of N or of the layout also stores the files of buckets anew that keep their scheme. */
+async function roomOf(
+  { plan, table, converted }: Proposal,
+  { state, queries, layoutChanges }: ProtectionRoutesOptions,
+  signal: CancelSignal,
+): Promise<{ readonly beforeBytes: number | undefined; readonly afterBytes: number | undefined }> {
+  const before = spreadOf(state, targetsOf(state, layoutChanges.requireLayout()));
+  const after = { targets: plan.targets, tables: [...(table ? [table] : []), ...plan.tables] };
+  const convertedIds = new Set(converted.map(({ id }) => id));
+  const groups = Map.groupBy(state.buckets, ({ id, store }) => `${schemeText(store?.scheme)} ${convertedIds.has(id)}`);
+  const conversions: Conversion[] = [];
+  for (const buckets of groups.values()) {
+    const scheme = buckets[0]?.store?.scheme;
+    conversions.push({
+      bytes: await bytesIn(buckets, { queries, signal }),
+      from: sharesOf(before, scheme),
+      to: sharesOf(after, buckets.some(({ id }) => convertedIds.has(id)) ? table?.scheme : scheme),
+    });
+  }
+  return {
+    beforeBytes: roomBytesOf(state, sharesOf(before, state.defaultStore?.scheme)),
+    afterBytes: roomBytesOf(state, sharesOf(after, table?.scheme), conversions),
+  };
 }
 
 async function setDefault(proposal: Proposal, by: string, { state, notice }: ProtectionRoutesOptions): Promise<void> {

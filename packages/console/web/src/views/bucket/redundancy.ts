@@ -112,7 +112,10 @@ function comparison(plan: StorePlanView | undefined): HTMLElement | undefined {
         "tbody",
         {},
         row("Disk space per GiB", ({ cost }) => `${formatShort(cost)} GiB`),
-        row("The cluster could hold", ({ usableBytes }) => formatBytes(usableBytes)),
+        row("Room for more files", ({ roomBytes }) => {
+          if (roomBytes === null) return "unknown";
+          return roomBytes < 0 ? `does not fit: ${formatBytes(-roomBytes)} too much` : formatBytes(roomBytes);
+        }),
         row("Disks that may fail", ({ survives }) => String(survives.disks)),
         row("Machines that may fail", ({ survives }) => String(survives.machines)),
         row("Zones that may fail", ({ survives }) => String(survives.zones)),

@@ -23,9 +23,9 @@ export function capacityPanel(options: { machine?: () => MachineView; stored?: S
     machines().some(({ load }) => load) ? text() : otherwise;
   const forecast = computed(() => outlook(machines()));
   const usableSpaceText = (): string => {
-    const { scheme, cost } = cluster()?.newFiles ?? { scheme: null, cost: 1 };
+    const { scheme, cost, roomBytes } = cluster()?.newFiles ?? { scheme: null, cost: 1, roomBytes: null };
     const how = scheme === null ? plural(cost, "copy", "copies") : `erasure coding ${scheme}`;
-    return `for at most ${formatBytes(free() / (cost || 1))} of files, with ${how}`;
+    return `for at most ${formatBytes(roomBytes ?? free() / (cost || 1))} of files, with ${how}`;
   };
   return h(
     "section",

@@ -220,6 +220,8 @@ export interface PlanBucketStoreResponse {
   classes: Map<string, Protection>;
   /** Human-readable obstacles. */
   warnings: string[];
+  /** Like Protection.room_bytes, for N copies, and without the change. */
+  copiesRoomBytes?: number | undefined;
 }
 
 export interface PlanBucketStoreResponse_ClassesEntry {
@@ -241,6 +243,8 @@ export interface Protection {
     | undefined;
   /** See ShardTable.crowded. */
   crowded: boolean;
+  /** Only before and after a plan: about how many more bytes of such files fit. Negative if the change itself does not. */
+  roomBytes?: number | undefined;
 }
 
 /** How many disks, machines or zones may fail at the same time, in the worst case. */
@@ -502,6 +506,8 @@ export interface GetStatusResponse {
     | undefined;
   /** The DataNodes that may have joined through a key that was revoked, and that no operator has confirmed. */
   suspectNodes: number[];
+  /** See Protection.room_bytes; for the scheme of new buckets. */
+  roomBytes?: number | undefined;
 }
 
 /** The snapshot schedules whose last attempt has failed. */
@@ -2427,7 +2433,14 @@ export const PlanBucketStoreRequest: MessageFns<PlanBucketStoreRequest> = {
 };
 
 function createBasePlanBucketStoreResponse(): PlanBucketStoreResponse {
-  return { store: undefined, before: undefined, after: undefined, classes: new Map(), warnings: [] };
+  return {
+    store: undefined,
+    before: undefined,
+    after: undefined,
+    classes: new Map(),
+    warnings: [],
+    copiesRoomBytes: undefined,
+  };
 }
 
 export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
@@ -2446,6 +2459,9 @@ export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
     });
     for (const v of message.warnings) {
       writer.uint32(42).string(v!);
+    }
+    if (message.copiesRoomBytes !== undefined) {
+      writer.uint32(48).sint64(message.copiesRoomBytes);
     }
     return writer;
   },
@@ -2506,6 +2522,14 @@ export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.copiesRoomBytes = longToNumber(reader.sint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2542,6 +2566,7 @@ export const PlanBucketStoreResponse: MessageFns<PlanBucketStoreResponse> = {
       return m;
     })();
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.copiesRoomBytes = object.copiesRoomBytes ?? undefined;
     return message;
   },
 };
@@ -2616,7 +2641,15 @@ export const PlanBucketStoreResponse_ClassesEntry: MessageFns<PlanBucketStoreRes
 };
 
 function createBaseProtection(): Protection {
-  return { scheme: "", cost: 0, usableBytes: 0, content: undefined, records: undefined, crowded: false };
+  return {
+    scheme: "",
+    cost: 0,
+    usableBytes: 0,
+    content: undefined,
+    records: undefined,
+    crowded: false,
+    roomBytes: undefined,
+  };
 }
 
 export const Protection: MessageFns<Protection> = {
@@ -2638,6 +2671,9 @@ export const Protection: MessageFns<Protection> = {
     }
     if (message.crowded !== false) {
       writer.uint32(48).bool(message.crowded);
+    }
+    if (message.roomBytes !== undefined) {
+      writer.uint32(56).sint64(message.roomBytes);
     }
     return writer;
   },
@@ -2703,6 +2739,14 @@ export const Protection: MessageFns<Protection> = {
             message.crowded = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.roomBytes = longToNumber(reader.sint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2730,6 +2774,7 @@ export const Protection: MessageFns<Protection> = {
       ? Failures.fromPartial(object.records)
       : undefined;
     message.crowded = object.crowded ?? false;
+    message.roomBytes = object.roomBytes ?? undefined;
     return message;
   },
 };
@@ -4911,6 +4956,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     authorityExpiresAtMs: undefined,
     askedToSurvive: undefined,
     suspectNodes: [],
+    roomBytes: undefined,
   };
 }
 
@@ -4964,6 +5010,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.roomBytes !== undefined) {
+      writer.uint32(560).sint64(message.roomBytes);
     }
     return writer;
   },
@@ -5111,6 +5160,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
 
             break;
           }
+          case 70: {
+            if (tag !== 560) {
+              break;
+            }
+
+            message.roomBytes = longToNumber(reader.sint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5155,6 +5212,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.authorityExpiresAtMs = object.authorityExpiresAtMs ?? undefined;
     message.askedToSurvive = object.askedToSurvive ?? undefined;
     message.suspectNodes = object.suspectNodes?.map((e) => e) || [];
+    message.roomBytes = object.roomBytes ?? undefined;
     return message;
   },
 };

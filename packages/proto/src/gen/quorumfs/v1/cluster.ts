@@ -303,7 +303,19 @@ export interface Load {
     | undefined;
   /** Absent means that the node has no metadata directory, so the disk figures above cover its records too. */
   metadata?: MetadataSpace | undefined;
-  auditHandover?: AuditHandover | undefined;
+  auditHandover?:
+    | AuditHandover
+    | undefined;
+  /** The volume that the disk figures are a part of. Absent if the node cannot tell. */
+  volume?: VolumePart | undefined;
+}
+
+export interface VolumePart {
+  /** The same for all DataNodes on this volume. */
+  id: string;
+  totalBytes: number;
+  /** The disk figures are those of the volume, divided by this. */
+  parts: number;
 }
 
 export interface AuditHandover {
@@ -1576,6 +1588,7 @@ function createBaseLoad(): Load {
     quarantine: undefined,
     metadata: undefined,
     auditHandover: undefined,
+    volume: undefined,
   };
 }
 
@@ -1637,6 +1650,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.auditHandover !== undefined) {
       AuditHandover.encode(message.auditHandover, writer.uint32(570).fork()).join();
+    }
+    if (message.volume !== undefined) {
+      VolumePart.encode(message.volume, writer.uint32(722).fork()).join();
     }
     return writer;
   },
@@ -1806,6 +1822,14 @@ export const Load: MessageFns<Load> = {
             message.auditHandover = AuditHandover.decode(reader, reader.uint32());
             continue;
           }
+          case 90: {
+            if (tag !== 722) {
+              break;
+            }
+
+            message.volume = VolumePart.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1854,6 +1878,88 @@ export const Load: MessageFns<Load> = {
     message.auditHandover = (object.auditHandover !== undefined && object.auditHandover !== null)
       ? AuditHandover.fromPartial(object.auditHandover)
       : undefined;
+    message.volume = (object.volume !== undefined && object.volume !== null)
+      ? VolumePart.fromPartial(object.volume)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseVolumePart(): VolumePart {
+  return { id: "", totalBytes: 0, parts: 0 };
+}
+
+export const VolumePart: MessageFns<VolumePart> = {
+  encode(message: VolumePart, writer: BinaryWriter = BinaryWriter.take()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.totalBytes !== 0) {
+      writer.uint32(16).uint64(message.totalBytes);
+    }
+    if (message.parts !== 0) {
+      writer.uint32(24).uint32(message.parts);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VolumePart {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVolumePart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.totalBytes = reader.safeUint64();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.parts = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<VolumePart>): VolumePart {
+    return VolumePart.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<VolumePart>): VolumePart {
+    const message = createBaseVolumePart();
+    message.id = object.id ?? "";
+    message.totalBytes = object.totalBytes ?? 0;
+    message.parts = object.parts ?? 0;
     return message;
   },
 };
