@@ -162,13 +162,18 @@ function checkConditions(conditions: readonly Condition[], fields: ReadonlyMap<s
     }
     const { kind, field, value } = condition;
     const fieldValue = fields.get(field) ?? "";
-    if (kind === "eq" ? fieldValue !== value : !fieldValue.startsWith(value)) {
+    if (kind === "eq" ? fieldValue !== value : !itemsOf(field, fieldValue).every((item) => item.startsWith(value))) {
       throw notAllowed(`Policy Condition failed: ["${kind}", "$${field}", "${value}"]`);
     }
     uncoveredFields.delete(field);
   }
   if (uncoveredFields.size > 0) throw notAllowed(`Extra input fields: ${[...uncoveredFields].join(", ")}`);
   return sizeRange;
+}
+
+/** A browser reads a Content-Type as a list, and obeys its last entry. So each entry must be allowed, as in Amazon S3. */
+function itemsOf(field: string, value: string): readonly string[] {
+  return field === "content-type" ? value.split(",").map((type) => type.trimStart()) : [value];
 }
 
 function missingField(name: string): S3Error {

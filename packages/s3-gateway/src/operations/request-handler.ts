@@ -50,7 +50,8 @@ export class RequestHandler {
     if (!request.url?.startsWith(healthPrefix) && !isBareOptions(request)) clock.pace?.use();
     inProgress.requests += 1;
     const requestId = Buffer.from(random.bytes(16)).toString("hex");
-    const extraHeaders: AnswerHeaders = { "x-amz-request-id": requestId };
+    // A browser would otherwise guess the type of an upload that has no valid one, and run it as a page.
+    const extraHeaders: AnswerHeaders = { "x-amz-request-id": requestId, "X-Content-Type-Options": "nosniff" };
     // Set even without an Origin, or a browser would reuse this response, which lacks CORS headers, for a script.
     if (config.corsOrigins.length > 0 || site) extraHeaders["Vary"] = "Origin";
     let answer: Answer;

@@ -90,6 +90,12 @@ describe("reads", () => {
     for (const url of [presigned, urlOf("busted?v=3&nocache&17")]) expect(await (await fetch(url)).text()).toBe("a");
   });
 
+  test("a browser is told not to guess the type of an upload", async () => {
+    await put("avatar.png", "<script>alert(1)</script>", { ContentType: "false" });
+    const { headers } = await fetch(urlOf("avatar.png"));
+    expect([headers.get("content-type"), headers.get("x-content-type-options")]).toEqual(["false", "nosniff"]);
+  });
+
   test("non-ASCII metadata is stored as text, and returned in the encoding that each header needs", async () => {
     const disposition = 'attachment; filename="é.pdf"';
     const encoded = (text: string) => `=?UTF-8?B?${Buffer.from(text).toString("base64")}?=`;
