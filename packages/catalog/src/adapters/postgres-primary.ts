@@ -40,7 +40,7 @@ async function connectIfWritable(server: PostgresServer): Promise<pg.Client> {
   }
 }
 
-async function connect({ url, transports, connectTimeoutMs }: PostgresServer): Promise<pg.Client> {
+async function connect({ url, transports, sslNegotiation, connectTimeoutMs }: PostgresServer): Promise<pg.Client> {
   const deadlineMs = performance.now() + connectTimeoutMs;
   const failures: unknown[] = [];
   for (const ssl of transports) {
@@ -49,6 +49,7 @@ async function connect({ url, transports, connectTimeoutMs }: PostgresServer): P
     const client = clientFor({
       connectionString: url,
       ssl,
+      sslnegotiation: ssl ? sslNegotiation : "postgres",
       connectionTimeoutMillis: timeoutMs === Infinity ? 0 : timeoutMs,
     });
     // Without a listener, this event would end the process. The running statement gets the same error anyway.

@@ -15,14 +15,27 @@ export interface PostgresServer {
   readonly url: string;
   /** The TLS options to try, in order; false means no TLS. */
   readonly transports: readonly (ConnectionOptions | false)[];
+  /** `direct`: TLS begins without asking the server first. */
+  readonly sslNegotiation: "postgres" | "direct";
   readonly connectTimeoutMs: number;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
+type UrlParameters = ReadonlyMap<string, string>;
 /** Looks a parameter up in the URL, then in its environment variable. */
 type SettingLookup = (name: string) => string | undefined;
 
 const defaultConnectTimeoutSeconds = "10";
+
+/** The parameters that this file honors, and those that `pg` does. It would silently ignore any other. */
+const readHere =
+  /^(host|port|connect_timeout|target_session_attrs|ssl(mode|negotiation|rootcert|crl|cert|key|password)?)$/;
+const readByPg = /^(user|password|options|application_name|(statement|lock|idle_in_transaction_session)_timeout)$/;
+/** The variables with which libpq chooses a server or demands more of it, and which nothing here honors. */
+const unsupportedVariable =
+  /^PG(CHANNELBINDING|GSSENCMODE|HOSTADDR|REQUIRE(AUTH|PEER|SSL)|SERVICE|SSL(CERTMODE|CRLDIR|MINPROTOCOLVERSION))$/;
+/** Settings that hold although the catalog never binds a channel or uses GSSAPI. */
+const demandsNothing = /^(channel_binding|gssencmode|PGCHANNELBINDING|PGGSSENCMODE)=(disable|prefer)$/;
 
 /**
  * Also reads the certificates that the URL names.
@@ -33,7 +46,9 @@ const defaultConnectTimeoutSeconds = "10";
 export function serversOf(url: string, environment: Environment): readonly PostgresServer[] {
   const [, scheme, user = "", authority = "", database = "", query] =
     /^(\w+:\/\/)([^/?#]*@)?([^/?#]*)([^?#]*)(?:\?([^#]*))?/.exec(url) ?? [];
-  const parameters = new URLSearchParams(query);
+  // Of a parameter that is given twice, the last value counts.
+  const parameters = new Map(new URLSearchParams(query));
+  refuseUnsupported(parameters, environment);
   const setting: SettingLookup = (name) => parameters.get(name) || environment[`PG${name.toUpperCase()}`] || undefined;
   if (!["any", "read-write", "primary"].includes(parameters.get("target_session_attrs") ?? "any"))
     throw invalidArgument("the catalog writes, so target_session_attrs must be read-write, primary or any");
@@ -51,9 +66,10 @@ export function serversOf(url: string, environment: Environment): readonly Postg
     throw invalidArgument(`--postgres names ${hosts.length} hosts but ${ports.length} ports`);
 
   const transports = transportsOf(sslModeOf(parameters, setting), setting, environment["HOME"]);
-  const otherParameters = [...parameters].filter(
-    ([name]) => !/^(host|port|ssl|ssl(mode|rootcert|cert|key))$/.test(name),
-  );
+  const sslNegotiation = setting("sslnegotiation") ?? "postgres";
+  if (sslNegotiation !== "postgres" && (sslNegotiation !== "direct" || transports.includes(false)))
+    throw invalidArgument("sslnegotiation must be postgres, or direct with sslmode=require or stricter");
+  const otherParameters = [...parameters].filter(([name]) => readByPg.test(name));
   // `localhost` in each URL is a placeholder, which the parameter `host` overrides. A path is a Unix socket: no TLS.
   return hosts.map((listedHost, index) => {
     const [host, port] = [listedHost || "localhost", (ports[index] ?? ports[0]) || "5432"];
@@ -65,17 +81,33 @@ export function serversOf(url: string, environment: Environment): readonly Postg
       name: `${host}:${port}`,
       url: `${scheme}${user}localhost${database}?${search}`,
       transports: host.startsWith("/") ? [false] : transports,
+      sslNegotiation,
       connectTimeoutMs,
     };
   });
 }
 
+function refuseUnsupported(parameters: UrlParameters, environment: Environment): void {
+  const [name] =
+    [
+      ...[...parameters].filter(([name]) => !readHere.test(name) && !readByPg.test(name)),
+      ...Object.entries(environment).filter(([name, value]) => value && unsupportedVariable.test(name)),
+    ].find((setting) => !demandsNothing.test(setting.join("="))) ?? [];
+  if (name === undefined) return;
+  // After a raw `?` in the password, the name would be the rest of that password.
+  if (/\W/.test(name)) throw invalidArgument("--postgres is not a valid URL; percent-encode its user and password");
+  throw invalidArgument(
+    `the catalog cannot honor ${name}; leave it out, and check the server with sslmode=verify-full`,
+  );
+}
+
 /**
  * URLs that ask for TLS without naming a mode keep the meaning that `pg` gives them, which is stricter than libpq's.
  */
-function sslModeOf(parameters: URLSearchParams, setting: SettingLookup): string {
+function sslModeOf(parameters: UrlParameters, setting: SettingLookup): string {
   const ssl = parameters.get("ssl");
-  const impliedMode = ssl === null ? undefined : ssl === "0" ? "disable" : ssl === "no-verify" ? ssl : "verify-full";
+  const impliedMode =
+    ssl === undefined ? undefined : ssl === "0" ? "disable" : ssl === "no-verify" ? ssl : "verify-full";
   const asksForTls =
     ["sslrootcert", "sslcert", "sslkey"].some((name) => parameters.has(name)) ||
     setting("sslrootcert") === "system" ||

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { createServer as createTlsServer } from "node:tls";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
@@ -215,6 +216,22 @@ describeWith("initdb")("quorumfs-catalog", () => {
       expect(await outcome(urlWith(`sslmode=verify-full&${trusted}`, "test", "localhost"))).toBe("true");
       expect(await outcome(urlWith("ssl=true"))).toBe("refused");
       expect(await outcome(urlWith("sslmode=no-verify"))).toBe("true");
+      await expectAsLibpq([urlWith("sslmode=disable&sslmode=require"), urlWith("channel_binding=require")]);
+    });
+
+    test("checks the certificate of a server that begins with TLS", async () => {
+      const identity = { cert: readFileSync(file("localhost.crt")), key: readFileSync(file("localhost.key")) };
+      await using front = createTlsServer(identity, (near) => {
+        near
+          .on("error", () => undefined)
+          .pipe(connect(port, host).on("error", () => undefined))
+          .pipe(near);
+      }).listen(0, host);
+      await once(front, "listening");
+      const direct = `postgres://test@localhost:${front.address().port}/postgres?sslnegotiation=direct`;
+      // The server behind the proxy sees no TLS.
+      expect(await outcome(`${direct}&sslrootcert=${file("localhost.crt")}`)).toBe("false");
+      expect(await outcome(`${direct}&sslrootcert=${file("other.crt")}`)).toBe("refused");
     });
   });
 });
