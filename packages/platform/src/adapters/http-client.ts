@@ -12,7 +12,7 @@ import { tunnelAgent } from "./proxy.js";
 
 export interface HttpClientOptions {
   /** For the server, not for the proxy. */
-  readonly tls?: Pick<AgentOptions, "ca" | "rejectUnauthorized">;
+  readonly tls?: Pick<AgentOptions, "ca" | "cert" | "key" | "rejectUnauthorized">;
   /** How long a proxy may take to open a tunnel, with the server's TLS handshake. */
   readonly tunnelTimeoutMs: number;
   /** For large answers: direct connections then read into a shared buffer. */

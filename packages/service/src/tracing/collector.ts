@@ -9,6 +9,8 @@ export interface Collector {
   readonly url: string;
   readonly proxy: URL | undefined;
   readonly headers: Readonly<Record<string, string>>;
+  /** The paths of PEM files: the collector's authority, and our own certificate with its key. */
+  readonly tlsFiles: Readonly<Record<"ca" | "cert" | "key", string | undefined>>;
   readonly serviceName: string;
   readonly resource: Readonly<Record<string, string>>;
   /** The sampling ratio, 0 to 1, for traces that start in this process. Other traces keep their caller's decision. */
@@ -19,9 +21,9 @@ export interface Collector {
 
 /**
  * Honours `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` and `OTEL_EXPORTER_OTLP_ENDPOINT`, the same with `_HEADERS`,
- * `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES`, `OTEL_TRACES_SAMPLER` with `OTEL_TRACES_SAMPLER_ARG`,
- * `OTEL_TRACES_EXPORTER=none` and `OTEL_SDK_DISABLED`. As the specification requires, an unknown sampler or malformed
- * attributes are ignored with a warning.
+ * `_CERTIFICATE`, `_CLIENT_CERTIFICATE` and `_CLIENT_KEY`, `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES`,
+ * `OTEL_TRACES_SAMPLER` with `OTEL_TRACES_SAMPLER_ARG`, `OTEL_TRACES_EXPORTER=none` and `OTEL_SDK_DISABLED`. As the
+ * specification requires, an unknown sampler or malformed attributes are ignored with a warning.
  *
  * @returns undefined if tracing is off
  * @throws QuorumError `invalid_argument`
@@ -47,6 +49,7 @@ export function collectorOf(
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_HEADERS, "OTEL_EXPORTER_OTLP_HEADERS"),
       ...pairsOf(environment.OTEL_EXPORTER_OTLP_TRACES_HEADERS, "OTEL_EXPORTER_OTLP_TRACES_HEADERS"),
     },
+    tlsFiles: tlsFilesOf(environment),
     serviceName: nonEmpty(environment.OTEL_SERVICE_NAME) ?? resource["service.name"] ?? serviceName,
     resource,
     ...samplerOf(environment, log),
@@ -62,6 +65,15 @@ function urlOf(environment: Environment): string | undefined {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return text;
   throw invalidArgument(`the OTLP endpoint ${JSON.stringify(text)} is not an http:// or https:// address`);
+}
+
+function tlsFilesOf(environment: Environment): Collector["tlsFiles"] {
+  const [ca, cert, key] = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"].map(
+    (name) =>
+      nonEmpty(environment[`OTEL_EXPORTER_OTLP_TRACES_${name}`]) ?? nonEmpty(environment[`OTEL_EXPORTER_OTLP_${name}`]),
+  );
+  if ((cert === undefined) === (key === undefined)) return { ca, cert, key };
+  throw invalidArgument("set both OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and OTEL_EXPORTER_OTLP_CLIENT_KEY, or neither");
 }
 
 function resourceOf(environment: Environment, log: Log): Readonly<Record<string, string>> {

@@ -1,8 +1,12 @@
-import { readFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterEach, describe, expect, test } from "@jest/globals";
 import { waitUntil } from "@quorumfs/test-support";
+import { TestAuthority } from "@quorumfs/test-support/certificates";
 import { startForwardProxy } from "@quorumfs/test-support/s3";
 import { openTracing, packages } from "../../src/tracing/adapters/open-tracing.js";
 
@@ -55,6 +59,37 @@ describe("tracing", () => {
     tracer.start("whole").end();
     await waitUntil("the proxy is asked", () => proxy.asked.has(endpoint));
     await close();
+  });
+
+  test("a collector with a private authority gets spans, from a client with a certificate", async () => {
+    const authority = await TestAuthority.create();
+    const { chain: cert, privateKey: key } = await authority.issue({ role: "datanode", id: "1" });
+    const ca = authority.source().authority;
+    using folder = mkdtempDisposableSync(join(tmpdir(), "quorumfs-traces-"));
+    for (const [name, text] of Object.entries({ ca, cert, key })) writeFileSync(join(folder.path, name), text);
+    let requests = 0;
+    const collector = createTlsServer({ ca, cert, key, requestCert: true }, (_, response) => {
+      requests += 1;
+      response.end("{}");
+    });
+    const environment = {
+      OTEL_EXPORTER_OTLP_ENDPOINT: (await listen(collector)).replace("http:", "https:"),
+      OTEL_EXPORTER_OTLP_CERTIFICATE: join(folder.path, "ca"),
+      OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: join(folder.path, "cert"),
+      OTEL_EXPORTER_OTLP_CLIENT_KEY: join(folder.path, "missing"),
+      OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY: join(folder.path, "key"),
+    };
+    const open = (change = {}) => openTracing({ ...options(""), environment: { ...environment, ...change } });
+    const { tracer, close } = await open();
+    tracer.start("whole").end();
+    await waitUntil("the collector is asked", () => requests > 0);
+    await close();
+
+    await expect(open({ OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY: "" })).rejects.toThrow(
+      /CLIENT_KEY.*missing: no such file/,
+    );
+    await expect(open({ OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: "" })).rejects.toThrow("set both");
+    await expect(open({ OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY: join(folder.path, "ca") })).rejects.toThrow("the key of");
   });
 
   test("queued spans are sent on close", async () => {

@@ -2,6 +2,7 @@
  * Exports OpenTelemetry spans as OTLP over HTTP. Sets no globals, so it does not disturb a program that uses
  * OpenTelemetry itself.
  */
+import { createSecureContext } from "node:tls";
 import {
   type Context,
   ROOT_CONTEXT,
@@ -20,10 +21,18 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { HttpClient, systemClock } from "@quorumfs/platform";
+import { HttpClient, localError, readSmallFileSync, systemClock } from "@quorumfs/platform";
 import type { Collector } from "../collector.js";
 import { parseTraceparent, traceparentOf } from "../traceparent.js";
-import { noop, type RootSpanOptions, type Span, type SpanAttributes, type SpanOptions, within } from "@quorumfs/core";
+import {
+  invalidArgument,
+  noop,
+  type RootSpanOptions,
+  type Span,
+  type SpanAttributes,
+  type SpanOptions,
+  within,
+} from "@quorumfs/core";
 import type { Tracing } from "./open-tracing.js";
 
 // The export queue holds about 3 MiB of spans; any more are dropped.
@@ -38,7 +47,7 @@ const kinds = { internal: SpanKind.INTERNAL, client: SpanKind.CLIENT, server: Sp
 
 export function otlpTracing(collector: Collector, version: string): Tracing {
   const { url, proxy, headers, serviceName, resource } = collector;
-  const client = new HttpClient({ tunnelTimeoutMs: exportTimeoutMs });
+  const client = new HttpClient({ tls: tlsOf(collector), tunnelTimeoutMs: exportTimeoutMs });
   const exporter = new OTLPTraceExporter({
     url,
     headers: { ...headers },
@@ -67,6 +76,26 @@ export function otlpTracing(collector: Collector, version: string): Tracing {
     tracer: { enabled: true, start: (name, options) => beginRoot(tracer, name, options) },
     close: () => (closing ??= close()),
   };
+}
+
+function tlsOf({ tlsFiles }: Collector): Record<keyof Collector["tlsFiles"], Buffer | undefined> {
+  const read = (name: string, path: string | undefined): Buffer | undefined => {
+    try {
+      return path === undefined ? undefined : readSmallFileSync(path);
+    } catch (error) {
+      throw localError(`cannot read OTEL_EXPORTER_OTLP_${name} ${path}`, error);
+    }
+  };
+  const own = { cert: read("CLIENT_CERTIFICATE", tlsFiles.cert), key: read("CLIENT_KEY", tlsFiles.key) };
+  try {
+    // Each export would otherwise fail, and spans are dropped without a word.
+    createSecureContext(own);
+  } catch {
+    throw invalidArgument(
+      "OTEL_EXPORTER_OTLP_CLIENT_KEY must be the key of OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE, both as PEM",
+    );
+  }
+  return { ...own, ca: read("CERTIFICATE", tlsFiles.ca) };
 }
 
 function samplerOf({ ratio, ignoresParent }: Collector): Sampler {
