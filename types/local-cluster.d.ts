@@ -78,8 +78,11 @@ interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** Lets a new node without encryption join a cluster whose DataNodes all encrypt. */
   readonly allowsPlaintext?: boolean;
-  /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
-  readonly witnessWaitMs: number;
+  /**
+   * How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. If
+   * undefined, only the nodes of a single machine stop waiting.
+   */
+  readonly witnessWaitMs: number | undefined;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
   /**

@@ -38,6 +38,23 @@ tests:
               description: Prometheus gets no metrics from a SuperNode.
               runbook_url: docs/reference/ALERTS.md#quorumfssupernodeabsent
 
+  - name: DataNodes that wait after a power cut name the command that lets them serve
+    interval: 5s
+    input_series:
+      - series: quorumfs_supernode_nodes{state="waiting"}
+        values: 0x11 2x24
+    alert_rule_test:
+      - eval_time: 1m30s
+        alertname: QuorumFSNodeWaits
+        exp_alerts:
+          - exp_labels: { severity: critical, state: waiting }
+            exp_annotations:
+              summary: 2 DataNodes wait for others that are down
+              description:
+                Start those. If that is impossible, and no disk was restored, run quorumfs node trust as quorumfs status
+                shows it.
+              runbook_url: docs/reference/ALERTS.md#quorumfsnodewaits
+
   - name: one unreachable gateway raises S3GatewayDown, and all of them raise S3Absent
     interval: 15s
     input_series:

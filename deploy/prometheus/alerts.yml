@@ -55,6 +55,15 @@ groups:
           summary: "{{ $value }} SuperNodes are down"
           description: They do not answer the leader.
           runbook_url: docs/reference/ALERTS.md#quorumfssupernodedown
+      - alert: QuorumFSNodeWaits
+        expr: quorumfs_supernode_nodes{state="waiting"} > 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} DataNodes wait for others that are down"
+          description: Start those. If that is impossible, and no disk was restored, run quorumfs node trust as quorumfs status shows it.
+          runbook_url: docs/reference/ALERTS.md#quorumfsnodewaits
       - alert: QuorumFSCannotWrite
         expr: quorumfs_supernode_partitions_unwritable > 0
         for: 15s

@@ -88,6 +88,18 @@ export const alerts: readonly Alert[] = [
     todo: "Find the SuperNodes that are down with `quorumfs supernode list`. Start them, or [replace them](../guides/NODES.md#replace-a-supernode).",
   },
   {
+    name: "NodeWaits",
+    severity: "critical",
+    expr: 'quorumfs_supernode_nodes{state="waiting"} > 0',
+    forAtLeast: "15s",
+    summary: "{{ $value }} DataNodes wait for others that are down",
+    description:
+      "Start those. If that is impossible, and no disk was restored, run quorumfs node trust as quorumfs status shows it.",
+    meaning:
+      "DataNodes have started, but serve nothing until others confirm that their stores are not old copies. This is usual after a power cut, until the last machine is back.",
+    todo: "Start the machines that are down. If one stays dead, [run `quorumfs node trust`](../guides/RECOVERY.md#a-datanode-waits-for-others).",
+  },
+  {
     name: "CannotWrite",
     severity: "critical",
     expr: "quorumfs_supernode_partitions_unwritable > 0",

@@ -18,7 +18,6 @@ import {
   logFlags,
   Secret,
 } from "@quorumfs/service/flags";
-import { witnessWaitMsDefault } from "./cluster/witness/store-check.js";
 import { processDirectory } from "./machine/adapters/machine-directory.js";
 import { parseDisks } from "./machine/disks.js";
 import { parseProcesses, type ProcessesSetting, type Slot } from "./machine/process-count.js";
@@ -49,8 +48,11 @@ export interface DataNodeConfig {
   readonly forgiveStore: boolean;
   /** Lets a new node without encryption join a cluster whose DataNodes all encrypt. */
   readonly allowsPlaintext?: boolean;
-  /** How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. */
-  readonly witnessWaitMs: number;
+  /**
+   * How long the node waits after a start for all witnesses of its store, before one may do. May be infinite. If
+   * undefined, only the nodes of a single machine stop waiting.
+   */
+  readonly witnessWaitMs: number | undefined;
   /** This node's failure zone. Replicas are spread over as many zones as possible. */
   readonly zone: string;
   /**
@@ -139,7 +141,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
     advertise: "",
     nodeId: 0,
     forgiveStore: false,
-    witnessWaitMs: witnessWaitMsDefault,
+    witnessWaitMs: undefined,
     zone: "default",
     machine: undefined,
     processes: 1,
@@ -171,7 +173,7 @@ export function dataNodeConfig(settings: Partial<DataNodeConfig> & { readonly su
   if (config.scrubPeriodMs !== 0) {
     requireInteger("scrub period in ms", config.scrubPeriodMs, { min: 1000, max: 366 * dayMs });
   }
-  if (config.witnessWaitMs !== Infinity) {
+  if (config.witnessWaitMs !== undefined && config.witnessWaitMs !== Infinity) {
     requireInteger("wait for a witness in ms", config.witnessWaitMs, { min: 0, max: 7 * dayMs });
   }
   requireInteger("upload lease in ms", config.uploadLeaseMs, { min: 1000, max: 366 * dayMs });
@@ -270,7 +272,8 @@ export const flags = {
   },
   "witness-wait": {
     type: "string",
-    default: "60s",
+    default: "",
+    defaultDescription: "until node trust; on one machine 60s, or 10s with --disks",
     describe:
       "How long a start waits for all nodes that can tell an old copy of the store, before one that saw its end will do; forever; 0 skips the check",
   },
@@ -453,7 +456,8 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
   };
 }
 
-function parseWait(text: string): number {
+function parseWait(text: string): number | undefined {
+  if (text === "") return undefined;
   if (text === "forever") return Infinity;
   return text === "0" ? 0 : parseDuration(text);
 }

@@ -11,6 +11,7 @@ import {
 } from "@quorumfs/core";
 import type { ScraperCheck } from "@quorumfs/service/http";
 import { Cluster } from "./cluster/cluster.js";
+import { witnessWaitOf } from "./cluster/witness/store-check.js";
 import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
 import { linkPermit, restoreLinksMark } from "./cluster/store-migrations.js";
@@ -241,7 +242,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     supernode: config.supernode,
     conflicts,
     events,
-    witnessWaitMs: config.witnessWaitMs,
+    witnessWait: witnessWaitOf(config),
     forgiveStore: config.forgiveStore,
     storeOrigin: options.storeOrigin ?? "",
     insecure: options.insecure ?? false,

@@ -12,12 +12,6 @@ import { joinCommand } from "./join-command.js";
 import type { MinioSettings } from "./minio/settings.js";
 import type { consoleFlags } from "./supernode/console-flags.js";
 
-/**
- * After a start, a DataNode waits for its peers before it votes. Other machines may still be booting, but a machine's
- * own disks start together, and a dead one should not keep the others from serving for a minute.
- */
-const ownDisksWait = "10s";
-
 export function superNodeSettings(
   config: ServerConfig,
   { isFounding, secretFile }: { readonly isFounding: boolean; readonly secretFile: string },
@@ -45,9 +39,8 @@ export function superNodeSettings(
 }
 
 export function dataNodeSettings(config: ServerConfig): Partial<FlagValues<typeof dataNodeFlags>> {
-  const { self, listen, isAlone, disks } = config;
+  const { self, listen } = config;
   return {
-    ...(isAlone && disks.length > 1 && { "witness-wait": ownDisksWait }),
     ...sharedSettings("datanode", config),
     port: self.port + portOffsets.datanode,
     advertise: addressAt(self, "datanode"),

@@ -29,7 +29,7 @@ import { Peers } from "./peers.js";
 import { SuperNode } from "./super-node.js";
 import { Contacts } from "./witness/contacts.js";
 import { ForkWatch, type ForkWatchOptions } from "./witness/fork-watch.js";
-import { StoreCheck } from "./witness/store-check.js";
+import { StoreCheck, type WitnessWait } from "./witness/store-check.js";
 
 interface MemoryRoutesOptions {
   readonly storeId: Identity["storeId"];
@@ -43,7 +43,7 @@ export interface ClusterOptions extends Pick<ForkWatchOptions, "conflicts" | "ev
   /** host:port of the SuperNode. */
   readonly supernode: string;
   readonly insecure: boolean;
-  readonly witnessWaitMs: number;
+  readonly witnessWait: WitnessWait;
   readonly forgiveStore: boolean;
   readonly storeOrigin: string;
   readonly disk: Disk;
@@ -130,7 +130,7 @@ export class Cluster {
       peers,
       contacts: this.#contacts,
       forks: new ForkWatch(options),
-      waitMs: options.witnessWaitMs,
+      ...options.witnessWait,
       isForgiven: options.forgiveStore || identity.isForgiven,
       onWentBack: (error) => {
         const stop = () => options.onFatal(error);
@@ -208,7 +208,7 @@ export class Cluster {
 
   /** Joins the cluster. @throws QuorumError as {@link Membership.enter}; `cancelled` by `signal` */
   async join({ signal, ...options }: JoinOptions): Promise<void> {
-    const { local, forgiveStore, witnessWaitMs, clock, random, log } = this.#options;
+    const { local, forgiveStore, witnessWait, clock, random, log } = this.#options;
     const { identity, self, store } = local;
     const { storeId, runId, starts, fault, isForgiven } = identity;
     const check = this.#check;
@@ -223,7 +223,7 @@ export class Cluster {
       isForgiven,
       mayForgive: forgiveStore,
       peersGoneBack: check.witnesses.goneBack,
-      witnessWaitMs,
+      witnessWaitMs: witnessWait.waitMs,
       check,
       contacts: this.#contacts,
       peers: this.peers,

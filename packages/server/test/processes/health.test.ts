@@ -511,7 +511,7 @@ describe("three machines", () => {
     await first.untilAll(/^503 .*too few DataNodes answer/);
     expect(await first.ask(181, "/minio/health/cluster/read")).toMatch(/^503/);
     expect(await first.ask(90, "/healthz")).toMatch(/^200/);
-    // By default, it would wait a minute for the machine that is still away.
+    // The other machine has left so recently that nobody may be able to stand in for it.
     third.start({ args: ["--witness-wait=2s"] });
     await first.ready();
   });

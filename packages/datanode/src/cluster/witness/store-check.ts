@@ -16,8 +16,27 @@ import { rolledBackError } from "../join-errors.js";
 import { isOnOneMachine, missingWitnesses } from "./cover.js";
 import { Witnesses, type WitnessesOptions } from "./witnesses.js";
 
-/** Long enough for machines that were switched on together to boot. */
-export const witnessWaitMsDefault = 60_000;
+export interface WitnessWait {
+  /**
+   * After this time, a single machine needs no witness. If it is infinite, nobody can stand in for a peer. If it is 0,
+   * the store is not checked.
+   */
+  readonly waitMs: number;
+  /**
+   * Whether one witness of the store's last moments is then enough on several machines. It cannot tell a power cut from
+   * a disk that was put back to an image, so only an operator may choose that.
+   */
+  readonly acceptsLastWitness: boolean;
+}
+
+/** The nodes of `--disks` start together, so a dead one need not hold the others up for as long as separate services. */
+export function witnessWaitOf(config: {
+  readonly witnessWaitMs: number | undefined;
+  readonly diskPath?: string | undefined;
+}): WitnessWait {
+  const defaultMs = config.diskPath === undefined ? 60_000 : 10_000;
+  return { waitMs: config.witnessWaitMs ?? defaultMs, acceptsLastWitness: config.witnessWaitMs !== undefined };
+}
 
 /** Live peers answer within milliseconds, and a silent one must not hold up a start. */
 const answerWaitMs = 200;
@@ -26,12 +45,7 @@ const neededAnswerWaitMs = 1000;
 /** How long a stop waits for the peers to hear of its last votes. A busy peer drops a call that has timed out. */
 const stopWaitMs = 1000;
 
-export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer"> {
-  /**
-   * After this time, one witness of the store's last moments is enough, and a single machine needs none. If it is
-   * infinite, nobody can stand in for a peer. If it is 0, the store is not checked.
-   */
-  readonly waitMs: number;
+export interface StoreCheckOptions extends Omit<WitnessesOptions, "standing" | "onEvidence" | "onAnswer">, WitnessWait {
   /** Called once if the store turns out to be old after {@link StoreCheck.whenCleared}. */
   readonly onWentBack: (error: QuorumError) => void;
 }
@@ -199,8 +213,9 @@ export class StoreCheck {
 
   /** Why the node may vote without the missing peers once it has waited; undefined if it may not. */
   get #standIn(): string | undefined {
-    if (isOnOneMachine(this.#options.local.store.view)) return "all DataNodes are on this machine";
-    return this.witnesses.hasLastWitness ? "a peer saw the store's last moments" : undefined;
+    const { local, acceptsLastWitness } = this.#options;
+    if (isOnOneMachine(local.store.view)) return "all DataNodes are on this machine";
+    return acceptsLastWitness && this.witnesses.hasLastWitness ? "a peer saw the store's last moments" : undefined;
   }
 
   #waitFor(nodes: readonly NodeId[]): void {

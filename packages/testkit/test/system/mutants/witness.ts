@@ -33,6 +33,13 @@ export const mutants: readonly Mutant[] = [
   },
   ...fromRows(oldStoreCounts, [
     [
+      "the wait of several machines ends only if the operator has set a time",
+      "a disk image is not taken for a power cut",
+      `${witness}/store-check.ts`,
+      "config.witnessWaitMs !== undefined",
+      "true",
+    ],
+    [
       "the wait ends only with a witness of the store's last moments",
       "keeps waiting if its witness was off",
       `${witness}/witnesses.ts`,

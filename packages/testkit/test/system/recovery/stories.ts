@@ -187,6 +187,8 @@ export const stories = {
       cluster.superNode.kill("power");
       await cluster.superNode.start();
       await it.restart(1, 2);
+      await world.sleep(10_000);
+      await fs.recovery.trustStore(1);
       await world.sleep(70_000);
 
       assert.match((await fs.status()).condition, /DataNode 3 on node3 is down, and DataNode 2 on node2 is waiting/);

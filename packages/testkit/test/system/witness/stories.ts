@@ -6,6 +6,8 @@ import { all, large, play } from "../recovery/disaster.js";
 
 const three = { nodes: 3, replicas: 3 };
 const patient = { ...three, dataNode: { witnessWaitMs: Infinity } };
+/** As with `--witness-wait 60s`. */
+const timed = { ...three, dataNode: { witnessWaitMs: 60_000 } };
 const hasty = { ...three, dataNode: { witnessWaitMs: 0, retireAfterMs: 5000 } };
 const single = { nodes: 1, replicas: 1 };
 const log = "files/log";
@@ -447,7 +449,7 @@ export const stories = {
     }),
 
   "a restored node keeps waiting if its witness was off when the copy was made": () =>
-    play(three, async (it) => {
+    play(timed, async (it) => {
       await it.world.sleep(meetMs);
       await forgetAnAppend(it, { withSuperNode: true });
       await it.restart(1, 3);
@@ -456,7 +458,7 @@ export const stories = {
     }),
 
   "copied files keep waiting, although their witness went off when they were copied": () =>
-    play(three, async (it) => {
+    play(timed, async (it) => {
       await it.fs.put(log, "first,");
       await it.world.sleep(meetMs);
       it.node(3).kill("power");
@@ -466,7 +468,7 @@ export const stories = {
     }),
 
   "the DataNodes of one machine are no witnesses of each other": () => {
-    const dataNode: { machine?: string } = {};
+    const dataNode = { ...timed.dataNode, machine: undefined };
     return play({ ...three, dataNode }, async (it) => {
       dataNode.machine = "shared";
       await it.kill(1, 2);
@@ -478,7 +480,7 @@ export const stories = {
   },
 
   "a copy of an idle node is exposed by a witness that has gone off since": () =>
-    play(three, async (it) => {
+    play(timed, async (it) => {
       await it.fs.put(log, "first,");
       await it.world.sleep(25_000);
       const snapshot = it.node(1).volume.snapshot();
@@ -489,7 +491,7 @@ export const stories = {
     }),
 
   "a copy of a stopped node keeps waiting if its witness was stopped first": () =>
-    play(three, async (it) => {
+    play(timed, async (it) => {
       await it.fs.put(log, "first,");
       await it.node(3).stop();
       await it.world.sleep(3000);
@@ -515,7 +517,7 @@ export const stories = {
     }),
 
   "a witness that went back itself does not count": () =>
-    play({ nodes: 5, replicas: 5 }, async (it) => {
+    play({ ...timed, nodes: 5, replicas: 5 }, async (it) => {
       await it.fs.put(log, "first,");
       await it.kill(5);
       const older = it.node(2).volume.snapshot();
@@ -532,8 +534,30 @@ export const stories = {
       assert(await it.fs.recovery.trustStore(1), "the old store has voted");
     }),
 
-  "two of three machines come back alone after each power cut": () =>
+  "a disk image is not taken for a power cut, although its witness went off when it was made": () =>
     play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(meetMs);
+      it.node(3).kill("power");
+      await restoreWithoutWitness(it, it.node(1).volume.snapshot());
+      await expectAppendSurvives(it);
+    }),
+
+  "after a power cut, two of three machines serve once an operator trusts them, and three without any step": () =>
+    play(three, async (it) => {
+      await it.fs.put(log, "first,");
+      await it.world.sleep(meetMs);
+      await powerCut(it, 1, 2, 3);
+      await expectServed(it);
+      await powerCut(it, 1, 2);
+      await expectNoOldContent(it);
+      for (const id of [1, 2]) assert(await it.fs.recovery.trustStore(id));
+      await it.world.sleep(2000);
+      await expectServed(it);
+    }),
+
+  "with a time to wait, two of three machines come back alone after each power cut": () =>
+    play(timed, async (it) => {
       await it.fs.put(log, "first,");
       await it.world.sleep(30_000);
       for (let cuts = 0; cuts < 2; cuts += 1) {
@@ -546,8 +570,8 @@ export const stories = {
       }
     }),
 
-  "three of five machines come back alone, although they have stopped a moment apart": () =>
-    play({ nodes: 5, replicas: 5 }, async (it) => {
+  "with a time to wait, three of five machines come back alone, although they have stopped a moment apart": () =>
+    play({ ...timed, nodes: 5, replicas: 5 }, async (it) => {
       await it.fs.put(log, "first,");
       await it.world.sleep(2000);
       for (const id of [1, 2, 3, 4, 5]) {
@@ -575,6 +599,7 @@ export const stories = {
       const [{ process }] = await it.fs.checkup.processes({ nodes: [1] });
       assert.equal(process.awaited, "DataNode 2 at node2:7001");
       assert.deepEqual([await it.fs.recovery.trustStore(1), await it.fs.recovery.trustStore(1)], [true, false]);
+      await it.fs.recovery.trustStore(3);
       await it.world.sleep(2000);
       await expectServed(it);
       await expectReplacement(it);
