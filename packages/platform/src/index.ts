@@ -138,4 +138,4 @@ export { markReturned } from "./adapters/returned-bytes.js";
 export { revisionOf } from "./adapters/revisions.js";
 export { copyInto, sharedBuffers } from "./adapters/shared-buffers.js";
 export { threadPool } from "./adapters/thread-pool.js";
-export { fileStateOf } from "./adapters/file-state.js";
+export { fileStateOf, hasOwnCtime } from "./adapters/file-state.js";

@@ -15,23 +15,17 @@
  * a torn, damaged or outdated entry is just a miss.
  */
 import { hash } from "node:crypto";
-import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync, statfsSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync, writeSync } from "node:fs";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { type Clock, noop } from "@quorumfs/core";
-import { isProvenWithoutWriters } from "@quorumfs/platform";
+import { hasOwnCtime, isProvenWithoutWriters } from "@quorumfs/platform";
 import type { Environment } from "../settings.js";
 import type { FileStamp } from "../transfer/local-file.js";
 import { cacheDirectory } from "./context-file.js";
 
 /** Far more than a tick of the clock that sets the ctime. */
 const ageMsMin = 2000;
-
-/**
- * ext2 to ext4, XFS, Btrfs, ZFS, F2FS and bcachefs. FAT has no ctime; shares and FUSE cache or invent it; the layers of
- * an overlay may be images with fixed times; tmpfs misses writes through a mapping.
- */
-const trustedOnLinux = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0xca451a4e];
 
 // An entry has the digest, the checksum, and a tag that tells which file's older entry to replace; 0 means empty.
 const [checksumAt, tagAt, entryBytes] = [32, 44, 48];
@@ -197,15 +191,4 @@ function openPrivate(path: string, flags: number): number | undefined {
     // It counts as empty.
   }
   return undefined;
-}
-
-function hasOwnCtime(path: string): boolean {
-  try {
-    const { type } = statfsSync(path);
-    // macOS has no fixed numbers for its file systems, but starts from APFS.
-    if (process.platform === "darwin") return type === statfsSync("/").type;
-    return process.platform === "linux" && trustedOnLinux.includes(type);
-  } catch {
-    return false;
-  }
 }

@@ -186,6 +186,25 @@ describe("put", () => {
     expect([...cluster.files.keys()]).toEqual(["files/log"]);
   });
 
+  testOnLinux("stores nothing if the file changes through a mapping, which leaves its times alone", async () => {
+    await bench.write({ "a.bin": large });
+    const { dlopen, setUint8 } = process.getBuiltinModule("node:ffi");
+    const { mmap, munmap } = dlopen(null, {
+      mmap: { arguments: ["pointer", "u64", "i32", "i32", "i32", "i64"], return: "pointer" },
+      munmap: { arguments: ["pointer", "u64"], return: "i32" },
+    }).functions;
+    const [readAndWrite, shared] = [3, 1];
+    await using writer = await open(bench.path("a.bin"), "r+");
+    const page = mmap(null, 4096n, readAndWrite, shared, writer.fd, 0n);
+    // Only the first write to a page sets the times.
+    setUint8(page, 0, 1);
+    changeAfterFirstPiece(async () => setUint8(page, 0, 2));
+    const outcome = await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
+    munmap(page, 4096n);
+    expect(outcome).toMatchObject({ code: 4, err: expect.stringContaining("it was written to") });
+    expect(cluster.files.size).toBe(0);
+  });
+
   testOnLinux("waits for a long write that is under way", async () => {
     await bench.write({ image: "old" });
     const [path, content] = [bench.path("image"), Buffer.alloc(64 * 1024 * 1024, "new")];
