@@ -26,6 +26,10 @@ export const importCommand = command({
       defaultDescription: "unless buckets are named",
     },
     "skip-unreadable": { ...toggle, describe: "Go on with the newer versions of a key after one that cannot be read" },
+    "skip-denied": {
+      ...toggle,
+      describe: "Go on without the versions, locks, tags and settings that the store's key may not read",
+    },
     "accept-damaged": { ...toggle, describe: "Copy content that does not match the store's ETag or checksum" },
     "allow-plaintext": { ...toggle, describe: "Without named keys, store encrypted objects as plaintext" },
     "allow-exposure": { ...toggle, describe: "Copy objects although they lack tags or a policy that a Deny needs" },

@@ -22,7 +22,11 @@ export class ImportReport {
   /** What the judgement has just said. It cannot wait for the printer. */
   readonly #said: Judged[] = [];
 
-  constructor(printer: Printer, allowed: ReadonlySet<CopyPart>) {
+  /** The missing rights that have had their remark. Undefined unless the user accepts what they cost. */
+  readonly #skippedRights: Set<string> | undefined;
+
+  constructor(printer: Printer, allowed: ReadonlySet<CopyPart>, { skipsDenied }: { readonly skipsDenied: boolean }) {
+    this.#skippedRights = skipsDenied ? new Set() : undefined;
     this.#printer = printer;
     this.#allowed = allowed;
     this.judgement = this.#newJudgement();
@@ -35,6 +39,7 @@ export class ImportReport {
   beginPass(): void {
     this.judgement = this.#newJudgement();
     this.remarks = 0;
+    this.#skippedRights?.clear();
   }
 
   async add(event: ImportEvent): Promise<void> {
@@ -43,9 +48,19 @@ export class ImportReport {
       this.planned.bytes += event.missingBytes;
     }
     if (event.event !== "finding") return this.#print(event);
-    const { part, versionId } = event;
-    if (part) this.judgement.lose({ ...event, part });
-    else this.judgement.remark(event);
+    const { subject, part, versionId, right } = event;
+    const message = right ? `${event.message}; the source's key lacks ${right}` : event.message;
+    if (right && this.#skippedRights) {
+      if (!this.#skippedRights.has(right))
+        this.judgement.remark({
+          subject,
+          message: `${message} (--skip-denied accepts this, and any further such loss)`,
+        });
+      this.#skippedRights.add(right);
+    } else if (part) {
+      const advice = right ? "; --skip-denied goes on without all that it may not read" : "";
+      this.judgement.lose({ ...event, part, message: message + advice });
+    } else this.judgement.remark(event);
     for (const line of this.#said.splice(0)) await this.#print({ ...line, ...(versionId && { versionId }) });
   }
 

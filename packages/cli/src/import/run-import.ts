@@ -25,7 +25,10 @@ const tuneEveryMs = 200;
 
 type Arguments = Readonly<
   Record<"url" | "interval", string> &
-    Record<"dry-run" | "follow" | "again" | "verify" | "content" | "skip-unreadable" | "accept-damaged", boolean> & {
+    Record<
+      "dry-run" | "follow" | "again" | "verify" | "content" | "skip-unreadable" | "skip-denied" | "accept-damaged",
+      boolean
+    > & {
       buckets: readonly string[];
       kms: KeyService | undefined;
       accounts: boolean | undefined;
@@ -61,7 +64,8 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
   const store = s3StoreOf(environment, { endpoint: url, region: values["s3-region"] });
   const accounts = values.accounts ?? buckets.length === 0;
   if (!verify) tuneHeap("small requests");
-  const report = new ImportReport(printer, allowedLosses(values));
+  const skipsDenied = values["skip-denied"];
+  const report = new ImportReport(printer, allowedLosses(values), { skipsDenied });
   const work = new Import({
     source: { ...store, credentials: s3CredentialsOf(environment), ...call },
     cluster: await context.cluster({ failFast: false }),
@@ -71,7 +75,7 @@ export async function runImport(context: Context, values: Arguments): Promise<vo
     again: values.again,
     consent,
     kms: values.kms,
-    verdicts: report.judgement,
+    verdicts: { verdictOn: (part) => report.judgement.verdictOn(part), skipsDenied },
     skipsUnreadable: values["skip-unreadable"],
     acceptsDamage: values["accept-damaged"],
     parallel: config.parallel,

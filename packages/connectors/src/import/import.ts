@@ -268,7 +268,10 @@ export class Import {
     const listed = await listBuckets(connection)
       .catch((thrown: unknown): readonly ListedBucket[] => {
         // A key for some buckets need not have the right to list them all.
-        if (wanted.length === 0 || QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+        const { code, message } = QuorumError.from(thrown);
+        if (code !== "permission_denied") throw thrown;
+        const advice = "name the buckets, or use a key that has s3:ListAllMyBuckets";
+        if (wanted.length === 0) throw new QuorumError({ code, message: `${message}; ${advice}`, cause: thrown });
         return wanted.map((name) => ({ name, createdMs: undefined }));
       })
       .finally(() => connection.close());
@@ -292,7 +295,7 @@ export class Import {
     const { parallel, smallFilesAsOne = 1 } = this.#options;
     const encryptors = { hasNamedKeys: kms !== undefined, areDisksEncrypted: cluster.buckets.areEncrypted() };
     for (const bucket of plan.buckets) {
-      const { name, versioning, objectLock: hasObjectLock } = bucket;
+      const { name, versioning, objectLock: hasObjectLock, isCurrentOnly } = bucket;
       const info = await unlessMissing(cluster.buckets.info(name, call));
       const state = info ? (info.versioning ? "versioned" : "unversioned") : "absent";
       const keys = { kms: this.#keys, encryption: info?.encryption };
@@ -306,7 +309,7 @@ export class Import {
         call,
       });
       const createdMs = listed.find((other) => other.name === name)?.createdMs;
-      const facts = { name, createdMs, isVersioned: versioning !== undefined, hasObjectLock };
+      const facts = { name, createdMs, isVersioned: versioning !== undefined, hasObjectLock, isCurrentOnly };
       const source = new SourceBucket(store, facts);
       const remarks = new Map<string, number>();
       const remark = (text: string): void => void remarks.set(text, (remarks.get(text) ?? 0) + 1);
@@ -371,6 +374,11 @@ function hiddenFindings({ hidden, facts }: SourceBucket): Finding[] {
   return [...hidden].map((subresource) => ({
     subject: `bucket ${facts.name}`,
     part: subresource === "tagging" ? "denials" : "locks",
-    message: `the objects whose ${subresource} the source's key may not read; allow it s3:Get* and s3:List*`,
+    message: `the objects whose ${subresource} the source's key may not read`,
+    right: {
+      tagging: "s3:GetObjectTagging",
+      retention: "s3:GetObjectRetention",
+      "legal-hold": "s3:GetObjectLegalHold",
+    }[subresource],
   }));
 }

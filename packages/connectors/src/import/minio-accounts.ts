@@ -1,7 +1,7 @@
 /** Reads MinIO's users, service accounts, groups and policies from its export, a ZIP archive of JSON files. */
 import { inflateRawSync } from "node:zlib";
 import { invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
-import type { Say } from "./finding.js";
+import { ifDenied, type Say } from "./finding.js";
 import type { SettingsStore } from "./settings-store.js";
 
 /** Ten times what the cluster can hold. */
@@ -47,7 +47,8 @@ export async function readMinioAccounts(store: SettingsStore, say: Say): Promise
   });
   if (answer.outcome !== "found") {
     const reason = answer.outcome === "refused" ? answer.error.message : "this MinIO cannot export them";
-    say(`users, groups and policies are not carried over, which needs a key with admin:ExportIAM: ${reason}`, "users");
+    const right = answer.outcome === "refused" ? ifDenied(answer.error, "admin:ExportIAM") : undefined;
+    say(`users, groups and policies are not carried over: ${reason}`, "users", right);
     return undefined;
   }
   const files = unzip(answer.bytes);

@@ -67,6 +67,8 @@ export interface SettingsPlan {
     readonly exists: boolean;
     readonly versioning?: BucketVersioning;
     readonly objectLock: boolean;
+    /** The source does not tell whether it has versions, so only the current objects are copied. */
+    readonly isCurrentOnly?: true;
     /** The names of its other settings, for people. */
     readonly settings: readonly string[];
   }[];
@@ -108,7 +110,14 @@ export class SettingsImport {
       const settings = Object.entries(others).flatMap(([kind, value]) =>
         value ? settingTable[kind as SettingKind].title : [],
       );
-      buckets.push({ name, exists, ...(versioning && { versioning }), objectLock: !!objectLock, settings });
+      buckets.push({
+        name,
+        exists,
+        ...(versioning && { versioning }),
+        objectLock: !!objectLock,
+        settings,
+        ...(!("versioning" in final) && { isCurrentOnly: true as const }),
+      });
     }
     const accounts = await this.#accounts(reading);
     const sites = store.isMinio ? await store.admin("site-replication/info") : undefined;
@@ -254,6 +263,9 @@ export class SettingsImport {
       if (isLeftOut()) return;
       const bucket = { name, final, interim: interimSettings(final, { bucket: name, ownKey, isMinio: store.isMinio }) };
       const present = await presentBucket(this.#options, name);
+      // The versions that an earlier import has copied would all seem to be gone from the source.
+      if (present?.info.versioning && !("versioning" in final))
+        return say("it is left out: it has versions here, so the source's key needs s3:GetBucketVersioning", "content");
       if (present) {
         await admit({ ...this.#options, ledger }, bucket, present);
         sayKept(bucket, itemsOf(ledger, present, final), say);

@@ -1,6 +1,6 @@
 /** One bucket of the store that is imported. Its connection can only read. */
 import { isDeepStrictEqual } from "node:util";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, QuorumError } from "@quorumfs/core";
 import {
   childrenOf,
   S3Connection,
@@ -20,6 +20,7 @@ import type { SourceVersion } from "../history/version.js";
 export interface BucketFacts extends ListedBucket {
   readonly isVersioned: boolean;
   readonly hasObjectLock: boolean;
+  readonly isCurrentOnly?: boolean | undefined;
 }
 
 type VersionName = Pick<SourceVersion, "key" | "id">;
@@ -42,12 +43,13 @@ export class SourceBucket {
    * error, if the key may not read them.
    */
   readonly hidden = new Set<"tagging" | "retention" | "legal-hold">();
-  #hasVersionListing = true;
+  #hasVersionListing: boolean;
   #isGoogle = false;
   #hasCheckedRights = false;
 
   constructor(store: Omit<S3ConnectionOptions, "bucket">, facts: BucketFacts) {
     this.facts = facts;
+    this.#hasVersionListing = !facts.isCurrentOnly;
     this.connection = new S3Connection({ ...store, bucket: facts.name, isReadOnly: true });
   }
 
@@ -174,8 +176,14 @@ export class SourceBucket {
       this.isMinio ||= header("server").startsWith("MinIO");
       return document?.name === root ? pageOf(document, this) : undefined;
     } catch (thrown) {
-      if (S3Refusal.of(thrown)?.isUnsupported) return undefined;
-      throw thrown;
+      const refusal = S3Refusal.of(thrown);
+      if (refusal?.isUnsupported) return undefined;
+      if (!refusal?.isDenial) throw thrown;
+      // The plain listing shows all of a bucket without versions.
+      if ("versions" in query && !this.facts.isVersioned) return undefined;
+      const { code, message } = QuorumError.from(thrown);
+      const right = "versions" in query ? "s3:ListBucketVersions" : "s3:ListBucket";
+      throw new QuorumError({ code, message: `${message}; the source's key needs ${right}`, cause: thrown });
     }
   }
 

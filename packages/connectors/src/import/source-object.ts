@@ -13,7 +13,7 @@ import { childrenOf, type S3Stream, textOf } from "../s3/adapters/s3-connection.
 import { S3Refusal } from "../s3/s3-refusal.js";
 import { cannedAclOf } from "./acl.js";
 import type { WantedEncryption } from "./encryption.js";
-import { type Lack, reasonOf } from "./finding.js";
+import { ifDenied, type Lack, reasonOf } from "./finding.js";
 import { longRetentionLoss } from "./messages.js";
 import type { SourceBucket } from "./source-bucket.js";
 import { changedError, contentOf, openStored, requireListed } from "./source-content.js";
@@ -42,9 +42,9 @@ export interface Description {
 /** What takes a request and a right of its own, and what is lost without it. */
 const details = {
   // Also the policy of a user may test them, and the import need not know that policy.
-  tags: { part: "denials", title: "its tags, on which a Deny may depend," },
-  acl: { part: "acl", title: "its ACL" },
-  lock: { part: "locks", title: "its lock" },
+  tags: { part: "denials", title: "its tags, on which a Deny may depend,", right: "s3:GetObjectTagging" },
+  acl: { part: "acl", title: "its ACL", right: "s3:GetObjectAcl" },
+  lock: { part: "locks", title: "its lock", right: "s3:GetObjectRetention and s3:GetObjectLegalHold" },
 } as const;
 type Detail = keyof typeof details;
 
@@ -103,7 +103,12 @@ async function describe(
       const refusal = S3Refusal.of(thrown);
       if (!refusal?.isDenial && !refusal?.isUnsupported) throw thrown;
       refused.add(detail);
-      return lose(`${details[detail].title} cannot be read: ${reasonOf(thrown)}`, details[detail].part);
+      const { part, title, right } = details[detail];
+      return void losses.push({
+        part,
+        message: `${title} cannot be read: ${reasonOf(thrown)}`,
+        right: ifDenied(thrown, right),
+      });
     });
   if (Object.keys(headers).some(isMinioMetadata))
     lose("its header x-minio-meta-NAME is stored as x-amz-meta-x-minio-meta-NAME");

@@ -25,7 +25,7 @@ import { childrenOf, textOf } from "../s3/adapters/s3-connection.js";
 import { cannedAclOf } from "./acl.js";
 import { diskKeysMessage, plaintextMessage } from "./messages.js";
 import { bucketPolicyOf, minioBucketPolicyOf, policyAdmittingOnly } from "./policies.js";
-import { reasonOf, type Say } from "./finding.js";
+import { ifDenied, reasonOf, type Say } from "./finding.js";
 import type { SettingsStore, StoredDocument } from "./settings-store.js";
 import { type Encryptors, keyNameOfSource } from "./encryption.js";
 
@@ -132,6 +132,19 @@ const lackedFeatures: readonly LackedFeature[] = [
   { resource: "accelerate", title: "transfer acceleration", isOn: (root) => textOf(root, "Status") === "Enabled" },
 ];
 
+/** The rights to read the resources whose own name is not in theirs. */
+const oddRights: Readonly<Record<string, string>> = {
+  "object-lock": "s3:GetBucketObjectLockConfiguration",
+  cors: "s3:GetBucketCORS",
+  encryption: "s3:GetEncryptionConfiguration",
+  lifecycle: "s3:GetLifecycleConfiguration",
+  replication: "s3:GetReplicationConfiguration",
+};
+
+function rightTo(resource: string): string {
+  return oddRights[resource] ?? `s3:GetBucket${resource.replace(/^./, (letter) => letter.toUpperCase())}`;
+}
+
 /** @returns undefined if the source has no such bucket */
 export async function readSourceSettings(reading: BucketReading): Promise<SourceSettings | undefined> {
   const { store, bucket, say } = reading;
@@ -149,21 +162,30 @@ export async function readSourceSettings(reading: BucketReading): Promise<Source
       const [setting, consequence] = translation.fallback?.(reading) ?? [];
       if (consequence) settings[kind] = setting;
       const what = `${settingTable[kind].title} not carried over`;
+      const right = ifDenied(thrown, rightTo(translation.resource));
       // Versions cannot be added later, beneath the objects that were copied without them.
-      if (kind === "versioning") say(`${what}, so it is left out: ${reasonOf(thrown)}`, "content");
+      if (kind === "versioning")
+        say(
+          `${what}, ${right ? "nor are older versions" : "so it is left out"}: ${reasonOf(thrown)}`,
+          "content",
+          right,
+        );
       // A fallback exposes nothing. Nor does the lack of MinIO's policy, which is all that lets callers without a key in.
       else
         say(
           `${what}${consequence ? `, so ${consequence}` : ""}: ${reasonOf(thrown)}`,
           translation.fallback ? "settings" : partOfSetting[kind],
+          right,
         );
     }
   }
+  // No bucket has Object Lock without it.
+  if (settings["objectLock"]) settings["versioning"] ??= "enabled";
   for (const { resource, title, isOn, advice = "", part } of lackedFeatures) {
     const answer = await documents.read(resource);
     if (answer.outcome === "found" && isOn(answer.document)) say(`its ${title} is not carried over${advice}`, part);
     if (answer.outcome === "refused" && answer.error.code === "permission_denied" && part)
-      say(`its ${title}, if it has that, is not carried over: ${answer.error.message}`, part);
+      say(`its ${title}, if it has that, is not carried over: ${answer.error.message}`, part, rightTo(resource));
   }
   return { ...settings, ...(await quotaOf(reading)), ...(store.isMinio && { leadingSlash: "drop" }) };
 }
@@ -172,7 +194,11 @@ async function quotaOf({ store, bucket, say }: BucketReading): Promise<SourceSet
   if (!store.isMinio) return {};
   const answer = await store.admin("get-bucket-quota", { bucket });
   if (answer.outcome === "refused") {
-    say(`its quota, if it has one, is not carried over: ${answer.error.message}`, "settings");
+    say(
+      `its quota, if it has one, is not carried over: ${answer.error.message}`,
+      "settings",
+      ifDenied(answer.error, "admin:GetBucketQuota"),
+    );
     return {};
   }
   if (answer.outcome !== "found") return { quotaBytes: undefined };

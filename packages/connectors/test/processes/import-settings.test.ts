@@ -188,8 +188,8 @@ describeWith("minio", "mc")("from MinIO", () => {
 
   test("a key that may not export the accounts removes none", async () => {
     const before = await fs.keys.export();
-    const lines = linesOf(await importFrom(store.url, minioKeys.admin).finish(["reports"]));
-    expect(lines).toMatch(/^accounts: .* admin:ExportIAM.* \[users]$/m);
+    const findings = await importFrom(store.url, minioKeys.admin).finish(["reports"]);
+    expect(findings).toContainEqual(expect.objectContaining({ part: "users", right: "admin:ExportIAM" }));
     expect(await fs.keys.export()).toEqual(before);
     expect((await settingsOf("reports")).quotaBytes).toBe(2 ** 30);
   });
