@@ -381,6 +381,7 @@ export {
 export {
   isS3Token,
   jsonFieldsOf,
+  keepingS3Tags,
   parseS3Tags,
   s3AclAttribute,
   s3ClassAttribute,
@@ -626,7 +627,7 @@ export {
 export { addressOf, isLoopback, isWildcard, parseEndpoint, splitAddress } from "./units/address.js";
 export { formatBytes, parseBytes } from "./units/bytes.js";
 export { countText } from "./units/count.js";
-export { durationText, parseDuration } from "./units/duration.js";
+export { durationText, parseDuration, parseKeepDuration } from "./units/duration.js";
 export { parsePercentage } from "./units/percentage.js";
 export { tryParseJson } from "./units/json.js";
 export { keyOf } from "./units/key-of.js";

@@ -19,10 +19,11 @@ import type { Links } from "../transfer/local-file.js";
 import { checkDirectoryMarker, isDirectoryMarker } from "../transfer/local-place.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { forEachFile } from "../transfer/for-each-file.js";
+import { notWhole } from "../transfer/judgement.js";
 import { upload } from "../transfer/upload.js";
 import { type Pair, pairsOf } from "./pairs.js";
 import { addressIn, addressOfPlace, filesOf, isMarkerOfDirectory } from "./place.js";
-import { cannotCompare, differingParts } from "./same-attributes.js";
+import { differingParts, withinTarget } from "./same-attributes.js";
 import { haveSameContent } from "./same-content.js";
 import type { LocalTreeFile, Place, RemoteTreeFile, TreeFile } from "./tree.js";
 
@@ -63,7 +64,12 @@ interface GuardedMirror extends Mirror {
   readonly nameGuard?: NameGuard;
 }
 
-type Difference = { readonly source: TreeFile; readonly target: TreeFile | undefined };
+interface Difference {
+  readonly source: TreeFile;
+  readonly target: TreeFile | undefined;
+  /** All that the copy is to have, if the target has its content already. */
+  readonly attributes?: RemoteTreeFile["attributes"] | undefined;
+}
 
 /** @throws Reported, OutputClosed, QuorumError */
 export async function mirror(context: Context, job: Mirror): Promise<void> {
@@ -173,36 +179,36 @@ class Extras {
 }
 
 /** Brings one target file up to date. */
-async function syncFile(
-  context: Context,
-  options: GuardedMirror,
-  { source, target }: Difference,
-  meter: FileMeter,
-): Promise<void> {
+async function syncFile(context: Context, options: GuardedMirror, pair: Difference, meter: FileMeter): Promise<void> {
+  const { source, target } = pair;
   const { onAction, isDryRun, preserve, judgement } = options;
   const action = { to: addressIn(options.target, source), from: addressOf(source), bytes: source.size };
-  if (options.target.kind === "local" && isDirectoryMarker(source.relative)) {
-    return syncDirectory(options, source, action);
-  }
-  if (target && hasAllParts(judgement, source, target) && (await haveSameContent(context, source, target))) {
+  const isLocal = options.target.kind === "local";
+  if (isLocal && isDirectoryMarker(source.relative)) return syncDirectory(options, source, action);
+  const write = async (attributes?: Difference["attributes"]): Promise<void> => {
+    if (!isDryRun) {
+      await options.linkGuard?.check(source.relative);
+      const runCopy = () =>
+        copy(context, { source, target, attributes, to: action.to, isLocal, meter, preserve, judgement });
+      await (options.nameGuard?.write(source.relative, runCopy) ?? runCopy());
+    }
+    await onAction({ action: verbOf(source, options.target), ...action });
+  };
+  if (!target || !(await haveSameContent(context, source, target))) return write();
+  const renewal = source.kind === "remote" && target.kind === "remote" ? withinTarget(source, target) : undefined;
+  if (renewal && !hasAllParts(judgement, renewal.wanted, target)) {
+    await write(renewal.wanted.attributes);
+  } else {
     const sourceMetadata = metadataIn(source);
     const isStale = preserve && metadataDiffers(sourceMetadata, metadataIn(target));
     const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, sourceMetadata)));
-    return onAction({ action: isUpdated ? "update" : "skip", ...action });
+    await onAction({ action: isUpdated ? "update" : "skip", ...action });
   }
-  if (isDryRun) return onAction({ action: verbOf(source, options.target), ...action });
-  await options.linkGuard?.check(source.relative);
-  const { to } = action;
-  const isLocal = options.target.kind === "local";
-  const runCopy = (): Promise<void> => copy(context, { source, target, to, isLocal, meter, preserve, judgement });
-  await (options.nameGuard?.write(source.relative, runCopy) ?? runCopy());
-  await onAction({ action: verbOf(source, options.target), ...action });
+  if (renewal?.losses.map((loss) => judgement.lose(loss)).some((verdict) => verdict !== "allowed")) throw notWhole();
 }
 
-/** A file whose tags this key cannot see is copied again, since only the cluster can then make them equal. */
 function hasAllParts(judgement: CopyJudgement, source: TreeFile, target: TreeFile): boolean {
   const isAllowed = (part: CopyPart): boolean => judgement.verdictOn(part) === "allowed";
-  if (cannotCompare(source, target) && !isAllowed("denials")) return false;
   return differingParts(source, target).every((part) => {
     // A Deny may test any tag, and an ACL that is outdated may open the copy.
     if (part === "tags") return isAllowed("tags") && isAllowed("denials");
@@ -254,14 +260,26 @@ interface Copy extends Difference {
 }
 
 async function copy(context: Context, job: Copy): Promise<void> {
-  const { source, target, to, isLocal, meter, preserve, judgement } = job;
+  const { source, target, attributes, to, isLocal, meter, preserve, judgement } = job;
   if (source.kind === "local") return send(context, { source, target, to, meter, preserve });
   if (isLocal) {
     const replacing = target?.kind === "local" ? target : "nothing";
     await download(context, { name: source.name, path: to, meter, replacing, preserve });
     return;
   }
-  await copyRemote(context, { from: source.name, to, meter, options: ifUnchanged(target), judgement });
+  // They come from the listing, and must not end up on newer content.
+  if (
+    attributes &&
+    (await (await context.cluster()).stat(source.name, operationOptions(context))).file.version !== source.version
+  )
+    throw new QuorumError({ code: "precondition_failed", message: `${source.name} has changed since it was listed` });
+  await copyRemote(context, {
+    from: source.name,
+    to,
+    meter,
+    options: { ...ifUnchanged(target), ...(attributes && { attributes }) },
+    judgement,
+  });
 }
 
 async function send(

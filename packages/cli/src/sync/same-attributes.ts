@@ -1,7 +1,9 @@
 /** Compares what travels with the content of a file between two places in the cluster. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  type CopyLoss,
   hasEnvelope,
+  keepingS3Tags,
   parseS3Tags,
   s3AclAttribute,
   s3EncryptionAttribute,
@@ -29,6 +31,51 @@ export function differingParts(source: TreeFile, target: TreeFile): AttributePar
 /** Whether the key may not see the tags or the ACL that a comparison of the two needs. */
 export function cannotCompare(source: TreeFile, target: TreeFile): boolean {
   return source.kind === "remote" && target.kind === "remote" && (hidesSome(source) || hidesSome(target));
+}
+
+/** From the narrowest to the widest. */
+const acls = [undefined, "authenticated-read", "public-read", "public-read-write"];
+
+/** Whether a new copy could take a tag from the target, or open it to more callers. */
+export function mayExpose(source: TreeFile, target: TreeFile): boolean {
+  if (target.kind === "local") return false;
+  if (source.kind === "local") return s3TagsAttribute in target.attributes || hidesSome(target);
+  const ofSource = tagsOf(source);
+  const hasOwnTags = [...tagsOf(target)].some(([key, value]) => ofSource.get(key) !== value);
+  return hasOwnTags || cannotCompare(source, target) || isWider(source, target);
+}
+
+/**
+ * What a target that has the content of its source may become. It keeps its tags, and its ACL if that is narrower, since
+ * its owner may have withdrawn it that way.
+ *
+ * @returns `wanted`: the source with those; `losses`: where that is not known to be all that the source has
+ */
+export function withinTarget(
+  source: RemoteTreeFile,
+  target: RemoteTreeFile,
+): { wanted: RemoteTreeFile; losses: CopyLoss[] } {
+  const losses: CopyLoss[] = [];
+  const lose = (part: CopyLoss["part"], message: string) =>
+    losses.push({ part, subject: target.name, message, isWritten: true });
+  if (cannotCompare(source, target)) {
+    const rights = "this key needs s3:GetObjectTagging and s3:GetObjectAcl";
+    lose("denials", `it is kept, but its tags or its ACL were not compared; ${rights}`);
+    for (const part of differingParts(source, target)) lose(part, `it keeps its ${part}; ${rights}`);
+    return { wanted: target, losses };
+  }
+  const { [s3TagsAttribute]: ofSource = "", [s3AclAttribute]: _, ...attributes } = source.attributes;
+  const { tags, conflicts } = keepingS3Tags({ source: ofSource, copy: target.attributes[s3TagsAttribute] ?? "" });
+  if (conflicts) lose("tags", "it keeps its own value of a tag, which may hide it; `quorumfs cp` replaces it");
+  if (isWider(source, target))
+    lose("acl", "it keeps its ACL, which is narrower than the source's; `quorumfs cp` replaces it");
+  const acl = (isWider(source, target) ? target : source).attributes[s3AclAttribute];
+  const kept = { ...(tags && { [s3TagsAttribute]: tags }), ...(acl && { [s3AclAttribute]: acl }) };
+  return { wanted: { ...source, attributes: { ...attributes, ...kept } }, losses };
+}
+
+function isWider(file: RemoteTreeFile, other: RemoteTreeFile): boolean {
+  return acls.indexOf(file.attributes[s3AclAttribute]) > acls.indexOf(other.attributes[s3AclAttribute]);
 }
 
 function hidesSome(file: RemoteTreeFile): boolean {

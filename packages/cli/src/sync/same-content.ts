@@ -2,14 +2,16 @@ import { hasEnvelope, isContentHash, QuorumError } from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
 import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
+import { mayExpose } from "./same-attributes.js";
 import type { RemoteTreeFile, TreeFile } from "./tree.js";
 
 /**
  * Whether copying would leave the target unchanged. The etag of a multipart upload is not a content hash. Such a source
  * is read and hashed; such a target is replaced, which gives it a content hash. An encrypted file is read too, and
- * counts as different if it cannot be decrypted here.
+ * counts as different if it cannot be decrypted here. Neither shortcut is taken where a needless copy could do harm.
  */
 export async function haveSameContent(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
+  if (mayExpose(source, target)) return areIdentical(context, source, target);
   if (isEncrypted(source) || isEncrypted(target)) {
     return areIdentical(context, source, target).catch((thrown: unknown) => {
       if (["permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return false;

@@ -17,7 +17,7 @@ export interface RemoteCopy {
   readonly from: string;
   readonly to: string;
   readonly meter: FileMeter;
-  /** Conditions on the target. */
+  /** Conditions on the target. With `attributes`, the copy gets exactly those, or is not made. */
   readonly options: PutOptions;
   readonly judgement: CopyJudgement;
 }
@@ -43,7 +43,7 @@ export async function copyRemote(context: Context, job: RemoteCopy): Promise<Put
     // The cluster refuses a copy that would lack the tags or the ACL.
     return await copy();
   } catch (thrown) {
-    if (QuorumError.from(thrown).code !== "permission_denied") throw thrown;
+    if (QuorumError.from(thrown).code !== "permission_denied" || job.options.attributes) throw thrown;
     const { file } = await cluster.stat(from, operationOptions(context));
     const losses = await lossesOf(context, file, to);
     if (losses.length === 0) throw thrown;

@@ -1,4 +1,4 @@
-/** A dry run makes the same checks as the real command, and prints what it would do. */
+/** A dry run checks names and conditions, but not the key's rights, and prints what the command would do. */
 import { conditionFailed, ignore } from "@quorumfs/core";
 import type { FileInfo, PutOptions } from "@quorumfs/client";
 import type { Settings } from "@quorumfs/service/settings";

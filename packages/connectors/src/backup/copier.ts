@@ -159,12 +159,13 @@ export class Copier {
     }
     indexes.set(bucket, pages);
     const gaps = found.all;
-    this.unreadable += gaps.length + incomplete;
+    this.unreadable += gaps.length;
     if (incomplete > 0) {
       this.hasHidden = true;
       const message = `saved ${countText(incomplete, "file")} without the tags or the ACL, which this key may not read; ${hiddenAttributesAdvice}`;
       // The entry's mark keeps the protection: a restore leaves such a file out.
-      judgement.lose({ part: "tags", subject: `bucket ${bucket}`, message });
+      const verdict = judgement.lose({ part: "tags", subject: `bucket ${bucket}`, message });
+      if (verdict !== "allowed") this.unreadable += incomplete;
     }
     return { pages, ...(gaps.length > 0 && { gaps }) };
   }

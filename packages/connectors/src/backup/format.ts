@@ -116,7 +116,7 @@ export interface Snapshot {
   readonly clusterId: string;
   /** The buckets that were requested; empty means all. */
   readonly selection: readonly string[];
-  /** The number of entries that have an `error` or `lacksAttributes`, plus that of the buckets' `gaps`. */
+  /** How many entries have an `error`, or `lacksAttributes` without the user's consent, plus the buckets' `gaps`. */
   readonly unreadable: number;
   readonly keys?: SavedKeys;
   /** Saved with the keys. Each is absent if there are none. */

@@ -22,6 +22,8 @@ export interface Place {
   remove(name: string): Promise<void>;
   /** In any order. @param folder empty, or ends with a slash */
   list(folder: string): AsyncIterable<{ readonly name: string; readonly size: number }>;
+  /** Why the bytes of removed objects may still take room, and what to do. Undefined if they do not. */
+  whyKeepsRemoved?(): Promise<string | undefined>;
   close?(): void;
 }
 
@@ -45,6 +47,20 @@ export function s3Place(options: S3PlaceOptions): Place {
         throw new QuorumError({ code: "resource_exhausted", message: QuorumError.from(cause).message, cause });
       }),
     remove: (name) => s3.delete(prefix + name),
+    whyKeepsRemoved: () =>
+      s3.isVersioned().then(
+        (isVersioned) =>
+          isVersioned
+            ? "the bucket keeps older versions; give it a lifecycle rule that expires noncurrent versions"
+            : undefined,
+        (thrown: unknown) => {
+          const refusal = S3Refusal.of(thrown);
+          if (refusal?.isDenial)
+            return "the bucket may keep older versions; to tell, this key needs s3:GetBucketVersioning";
+          if (!refusal || QuorumError.from(thrown).retryable) throw thrown;
+          return undefined;
+        },
+      ),
     close: () => s3.close(),
     async *list(folder) {
       // Web consoles create empty objects as folder markers.

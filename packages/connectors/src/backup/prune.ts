@@ -2,7 +2,7 @@
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
 import { isDeepStrictEqual } from "node:util";
-import { dayMs, noop, QuorumError } from "@quorumfs/core";
+import { countText, dayMs, formatBytes, noop, QuorumError } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
@@ -34,6 +34,8 @@ export interface PruneOptions {
 export interface PruneResult {
   readonly removed: readonly string[];
   readonly kept: number;
+  /** Of the objects that were deleted. A versioned store keeps them, and frees nothing. */
+  readonly deletedBytes: number;
   readonly freedBytes: number;
 }
 
@@ -132,9 +134,11 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
     }
   };
   const isKept = retentionFilter(options.keep, run.clock.wallMs());
+  let failedCount = 0;
   const markIfKept = async (name: SnapshotName): Promise<boolean> => {
     const snapshot = await repository.readSnapshot(name);
     if (!isKept(snapshot)) return false;
+    if (!isWhole(snapshot)) failedCount += 1;
     await markNeeded(snapshot.buckets);
     return true;
   };
@@ -147,11 +151,15 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
     }
     if (!stays) removed.push(name);
   }
+  if (options.keep && failedCount > 0)
+    run.reporter.note(
+      `kept ${countText(failedCount, "snapshot")} of runs that did not save everything; --keep-last does not count those`,
+    );
   // Keep what an interrupted `create` needs to continue.
   await markNeeded(await repository.readCheckpoint()).catch(rethrowUnlessCorrupt);
 
   const unusedObjects: string[] = [];
-  let freedBytes = 0;
+  let deletedBytes = 0;
   for (const folder of ["index/", "packs/", "tmp/"]) {
     for await (const { name, size } of place.list(folder)) {
       const [, id] = objectPattern.exec(name) ?? [];
@@ -159,15 +167,18 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
       const isUnused = id === undefined ? draftPattern.test(name) : !neededIds.has(id);
       if (!isUnused) continue;
       unusedObjects.push(name);
-      freedBytes += size;
+      deletedBytes += size;
     }
   }
+  const reason = deletedBytes > 0 ? await place.whyKeepsRemoved?.() : undefined;
+  if (reason) run.reporter.note(`deleting ${formatBytes(deletedBytes)} does not count as freed, since ${reason}`);
+  const bytes = { deletedBytes, freedBytes: reason ? 0 : deletedBytes };
   const snapshots = removed.map(({ name }) => name);
   const kept = allSnapshots.filter((snapshot) => !removed.includes(snapshot));
   // A receipt is an empty object beside a snapshot; one without its snapshot means that the snapshot was lost. Remove
   // in this order, so that an interruption leaves no receipt without its snapshot, and no snapshot without its data.
   const steps = options.dryRun ? [] : [snapshots.map(receiptName), snapshots, unusedObjects];
-  return { steps, kept, result: { removed: removed.map(({ id }) => id), kept: kept.length, freedBytes } };
+  return { steps, kept, result: { removed: removed.map(({ id }) => id), kept: kept.length, ...bytes } };
 }
 
 /**

@@ -8,7 +8,7 @@ import { unlessDenied } from "../unless-missing.js";
 import { type Entry, readLocal, removeLocal, statLocal, walkLocal, writeLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { etagsOf } from "./etags.js";
-import { copyObject, lacksParts, type ObjectCopy, type RemoteObject } from "./object-copy.js";
+import { copyObject, type ObjectCopy, type RemoteObject, tagsIfOutdated } from "./object-copy.js";
 import { forEach, type Remote } from "./remote.js";
 
 /** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
@@ -81,8 +81,14 @@ export const copyCommands: readonly McCommand[] = [
         const existing = extras.get(target.nameOf(entry.path));
         extras.delete(target.nameOf(entry.path));
         const job = { source, target, entry, to: entry.path };
-        if (existing && (await isCurrent(existing, job, mc))) return;
-        if (!existing || mc.has("overwrite")) return copy(job, mc);
+        let keptTags: string | undefined;
+        // Times prove nothing: listings have whole seconds, and a newer file of the same size may be another one.
+        if (existing?.size === entry.size && (await hasSameContent(existing, job))) {
+          const objects = objectCopyOf(job, mc);
+          keptTags = objects && (await tagsIfOutdated(objects, mc));
+          if (keptTags === undefined) return;
+        }
+        if (!existing || mc.has("overwrite")) return copy({ ...job, keptTags }, mc);
         const subject = `\`${target.nameOf(entry.path)}\``;
         const message = "it is kept, but differs from its source, or may; --overwrite replaces it";
         mc.judgement.lose({ part: "content", subject, message });
@@ -124,7 +130,7 @@ async function* entriesFor(target: Place, source: Place, mc: Invocation): AsyncG
   }
 }
 
-interface Copy {
+interface Copy extends Pick<ObjectCopy, "keptTags"> {
   readonly source: Place;
   readonly target: Place;
   readonly entry: Entry;
@@ -133,21 +139,15 @@ interface Copy {
 }
 
 /** @returns undefined if one side is local */
-function objectCopyOf({ source, target, entry, to }: Copy, mc: Invocation): ObjectCopy | undefined {
+function objectCopyOf({ source, target, entry, to, keptTags }: Copy, mc: Invocation): ObjectCopy | undefined {
   if (!source.objectAt || !target.objectAt) return undefined;
   return {
     from: source.objectAt(entry.path),
     to: target.objectAt(to),
     size: entry.size,
+    keptTags,
     headersOf: (ofSource) => headersOf(source.nameOf(entry.path), mc, ofSource),
   };
-}
-
-/** Times prove nothing: listings have whole seconds, and a newer file of the same size may be another one. */
-async function isCurrent(existing: Entry, job: Copy, mc: Invocation): Promise<boolean> {
-  if (existing.size !== job.entry.size || !(await hasSameContent(existing, job))) return false;
-  const objects = objectCopyOf(job, mc);
-  return !objects || !(await lacksParts(objects, mc));
 }
 
 /** Equal ETags prove it. Those of parts and of encrypted objects can differ for the same content, so that is read. */

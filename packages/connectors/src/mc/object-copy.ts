@@ -3,13 +3,12 @@
  * encryption. As with S3's CopyObject, the copy gets the ACL and the locks of its new place.
  */
 import { isDeepStrictEqual } from "node:util";
-import { assert, type ByteSource, type CopyPart, type LossVerdict, QuorumError } from "@quorumfs/core";
+import { assert, type ByteSource, type CopyPart, keepingS3Tags, type LossVerdict, QuorumError } from "@quorumfs/core";
 import { decodeWords, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
-import { sortedTags } from "../history/version.js";
 import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
-import { keepsTags, lacksTagging, taggingHeader } from "../s3/s3-tags.js";
+import { checkTags, taggingHeader } from "../s3/s3-tags.js";
 import { unlessDenied } from "../unless-missing.js";
 import type { Invocation } from "./command.js";
 import type { Remote } from "./remote.js";
@@ -30,6 +29,8 @@ export interface ObjectCopy {
   readonly size: number;
   /** The headers of the copy, given the metadata of its source. */
   readonly headersOf: (ofSource: S3Headers) => S3Headers;
+  /** Set if the target has this content already: its tags, which stay. */
+  readonly keptTags?: string | undefined;
 }
 
 /** The tags, for the sake of a Deny, and the encryption. */
@@ -47,10 +48,11 @@ const refusalTexts: Readonly<Record<Protection, string>> = {
 
 /** @returns false if the object was left out */
 export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Promise<boolean> {
-  const { from, to, size } = job;
+  const { from, to, size, keptTags } = job;
   const subject = `\`${from.remote.nameOf(from.key)}\``;
   const lose = (part: CopyPart, message: string): LossVerdict => judgement.lose({ part, subject, message });
-  const isAllowed = (part: Protection): boolean => judgement.verdictOn(part) === "allowed";
+  const isAllowed = (part: Protection): boolean =>
+    judgement.verdictOn(part) === "allowed" && !(part === "denials" && keptTags);
   let present: readonly Protection[] = [];
   let refusal: QuorumError | undefined;
   for (const without of attempts) {
@@ -58,9 +60,10 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
     // A refusal uses up the download.
     const { body, headers, discard } = await from.remote.connection.open({ method: "GET", key: from.key });
     try {
-      const tags = await tagsOf(from, headers[tagCountHeader]);
+      const ofSource = await tagsOf(from, headers[tagCountHeader]);
       const unread = "a Deny may test its tags; this key needs s3:GetObjectTagging";
-      if (tags === undefined && lose("denials", unread) === "left out") return false;
+      if (ofSource === undefined && lose("denials", unread) === "left out") return false;
+      const tags = keptTags ? keepingS3Tags({ source: ofSource ?? "", copy: keptTags }).tags : ofSource;
       const protections: Record<Protection, S3Headers> = {
         denials: tags ? { [taggingHeader]: tags } : {},
         encryption: await encryptionFor(job, headers),
@@ -73,31 +76,48 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
       refusal = await uploadOrRefusal(to, { content: sourceOfBody(body), headers: all, size });
       if (refusal) continue;
       for (const part of without) lose(part, refusalTexts[part]);
-      return await checkCopy(to, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
+      return await checkCopy(job, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
     } finally {
       discard();
     }
   }
   assert(refusal !== undefined, "the first attempt is always made");
   // Tags usually fail for want of a right, and encryption for want of a key.
-  const suspects = present.filter((part) => !isAllowed(part));
+  const suspects = present.filter((part) => judgement.verdictOn(part) !== "allowed");
   const suspect = suspects.at(refusal.code === "permission_denied" ? 0 : -1);
   if (suspect === undefined) throw refusal;
   lose(suspect, `${refusalTexts[suspect]}: ${refusal.message}`);
   return false;
 }
 
-/** Whether an object of the same content lacks the metadata, the tags or the encryption of its source, or may. */
-export async function lacksParts({ from, to, headersOf }: ObjectCopy, mc: Invocation): Promise<boolean> {
+/**
+ * Compares an object with a copy that has its content. Lists what the copy may lack, and cannot get without a tag's loss.
+ *
+ * @returns the tags of the copy if it is to be written again, for the metadata, tags or encryption of its source
+ */
+export async function tagsIfOutdated(
+  { from, to, headersOf }: ObjectCopy,
+  { judgement }: Invocation,
+): Promise<string | undefined> {
   const [source, copy] = await Promise.all([describe(from), describe(to)]);
+  const subject = `\`${to.remote.nameOf(to.key)}\``;
+  const lose = (part: CopyPart, message: string) => void judgement.lose({ part, subject, message, isWritten: true });
+  const matters = (part: CopyPart): boolean => judgement.verdictOn(part) !== "allowed";
   // A key that may only write and list sees nothing of the copy.
-  if (!source || !copy) return true;
-  const matters = (part: CopyPart): boolean => mc.judgement.verdictOn(part) !== "allowed";
+  if (!source || !copy)
+    return lose("metadata", "it is kept, but only its content was compared; this key needs s3:GetObject");
+  if (source.tags === undefined || (copy.tags === undefined && source.tags !== ""))
+    lose("denials", "its tags were not compared; this key needs s3:GetObjectTagging");
+  const { adds, conflicts } = keepingS3Tags({ source: source.tags ?? "", copy: copy.tags ?? "" });
+  if (conflicts) lose("tags", "it keeps its own value of a tag, which may hide it; `mc cp` replaces it");
   const isSame = isDeepStrictEqual(decoded(headersOf(source.metadata)), decoded(copy.metadata));
-  if (matters("metadata") && !isSame) return true;
-  if (matters("encryption") && source.isEncrypted && !copy.isEncrypted) return true;
-  if (source.tags === undefined) return matters("denials");
-  return source.tags !== (copy.tags ?? "") && (matters("denials") || matters("tags"));
+  const lacks = { encryption: source.isEncrypted && !copy.isEncrypted, metadata: !isSame };
+  const parts = (["encryption", "metadata"] as const).filter((part) => lacks[part] && matters(part));
+  if (copy.tags !== undefined)
+    return parts.length > 0 || (adds && (matters("denials") || matters("tags"))) ? copy.tags : undefined;
+  for (const part of parts)
+    lose(part, `it keeps its ${part}, since a new copy would lose tags that this key may not read`);
+  return undefined;
 }
 
 async function describe(object: RemoteObject) {
@@ -106,7 +126,7 @@ async function describe(object: RemoteObject) {
   const { headers, discard } = head;
   discard();
   const tags = await tagsOf(object, headers[tagCountHeader]);
-  return { metadata: metadataOf(headers), isEncrypted: encryptionHeader in headers, tags: tags && sortedTags(tags) };
+  return { metadata: metadataOf(headers), isEncrypted: encryptionHeader in headers, tags };
 }
 
 /** Stores return text beyond ASCII either as it is or as RFC 2047. */
@@ -123,12 +143,7 @@ function isMetadata(name: string): boolean {
 async function tagsOf({ remote, key }: RemoteObject, count: string | undefined): Promise<string | undefined> {
   // MinIO and QuorumFS tell every reader how many tags there are. Amazon S3 tells only those who may read them.
   if (!count && (await remote.isLikeMinio())) return "";
-  try {
-    return await unlessDenied(remote.objects.tags(key));
-  } catch (thrown) {
-    if (lacksTagging(thrown)) return "";
-    throw thrown;
-  }
+  return unlessDenied(remote.objects.tags(key).then((tags) => tags ?? ""));
 }
 
 function metadataOf(headers: Answered): S3Headers {
@@ -161,18 +176,25 @@ async function uploadOrRefusal(
   }
 }
 
-/** Some stores accept these headers and ignore them. @returns false if the copy had to be removed again */
+/** Some stores accept these headers and ignore them. @returns false if the copy is left out after all */
 async function checkCopy(
-  { remote: { objects }, key }: RemoteObject,
+  {
+    to: {
+      remote: { objects },
+      key,
+    },
+    keptTags,
+  }: ObjectCopy,
   sent: Readonly<Record<"tags" | "encryption", string | undefined>>,
   lose: (part: CopyPart, message: string) => LossVerdict,
 ): Promise<boolean> {
   const isPlain = sent.encryption && (await unlessDenied(objects.head(key)))?.header(encryptionHeader) === "";
   if (isPlain && lose("encryption", "it is encrypted, and the target does not encrypt it") === "left out") {
-    await objects.delete(key);
+    // An object that was there before is no worse than it was.
+    if (keptTags === undefined) await objects.delete(key);
     return false;
   }
-  if (sent.tags && (await keepsTags(objects, key, sent.tags)) === false)
+  if (sent.tags && ["untagged", "lacking"].includes(await checkTags(objects, key, sent.tags)))
     lose("tags", "its copy lacks the tags, which the target does not keep");
   return true;
 }

@@ -99,7 +99,9 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   if (file) checkHiddenTags(sides, file);
   const mayBeNewer = copy !== undefined && sides.downtimes.cover(copy);
   if (file && (await defectOf(sides, path, { copy, file })) !== undefined) {
-    if (mayBeNewer || (copy && !task.proof && !sides.readsBack)) return { action: "kept", bytes: 0 };
+    // `readsBack` repairs damage, but a tag that only the copy has may be there to hide it.
+    const mayRepair = sides.readsBack && !(copy && hasOwnTags({ copy, file }));
+    if (mayBeNewer || (copy && !task.proof && !mayRepair)) return { action: "kept", bytes: 0 };
     return transfer(sides, task, copy);
   }
   if (file && !task.isListed) await requireListed(target, path);
@@ -112,6 +114,11 @@ async function reconcile(sides: CheckedSides, task: Task): Promise<Outcome> {
   await sides.history.confirm();
   await target.delete(path, copy);
   return { action: "deleted", bytes: 0 };
+}
+
+function hasOwnTags({ copy, file }: Pair): boolean {
+  const tags = copy.attributes[s3TagsAttribute];
+  return tags !== undefined && tags !== file.attributes[s3TagsAttribute];
 }
 
 /** Treats a name that the target rejects as having no copy, so that deleting the source file clears the error. */

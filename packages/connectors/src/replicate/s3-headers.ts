@@ -3,15 +3,10 @@ import { createHash } from "node:crypto";
 import { comparePaths, s3RedirectAttribute } from "@quorumfs/core";
 import { decodeWords } from "@quorumfs/platform";
 import { percentEncoded } from "../s3/percent-encoded.js";
-import type { S3Head, S3Headers } from "../s3/s3-client.js";
+import { type S3Head, type S3Headers, sourceEntry } from "../s3/s3-client.js";
 import { taggingHeader } from "../s3/s3-tags.js";
 import type { TargetFile } from "./target.js";
 
-/**
- * The metadata entry that identifies an object's source file. It holds the file's etag, a hash of its attributes and
- * a hash of its path. The S3 ETag cannot serve for this, because it depends on parts and encryption.
- */
-export const sourceEntry = "quorumfs-source";
 export const metaPrefix = "x-amz-meta-";
 
 /** A store returns no tags with an object, and may write the date of `expires` in its own way. */

@@ -10,11 +10,11 @@ import {
 import { digestOf } from "@quorumfs/platform";
 import { dateOf } from "../backup/adapters/host.js";
 import { partBytesOf, sourceOfBody } from "../s3/content.js";
-import type { S3Client } from "../s3/s3-client.js";
-import { keepsTags } from "../s3/s3-tags.js";
+import { type S3Client, sourceEntry } from "../s3/s3-client.js";
+import { checkTags } from "../s3/s3-tags.js";
 import type { BucketPrefix } from "./cluster-bucket.js";
 import type { FileLoss } from "./losses.js";
-import { alteredHeaders, fingerprintOf, headersOf, type KeepsHeader, originOf, sourceEntry } from "./s3-headers.js";
+import { alteredHeaders, fingerprintOf, headersOf, type KeepsHeader, originOf } from "./s3-headers.js";
 import { addLock, lockIn } from "./s3-lock.js";
 import { S3Names } from "./s3-names.js";
 import { S3Probe } from "./s3-probe.js";
@@ -119,7 +119,10 @@ export function s3Target(
       if (lacking.length > 0)
         losses.push({ part: "metadata", message: `its copy lacks what the store cannot take: ${lacking.join(", ")}` });
       if (!(await mendTags(s3, prefix + path, source)))
-        losses.push({ part: "tags", message: "its copy lacks the tags, which the store does not take" });
+        losses.push({
+          part: "tags",
+          message: "its copy lacks the tags, which the store does not take, or has changed",
+        });
       return losses;
     },
     async addLock(path, _copy, lock) {
@@ -135,16 +138,19 @@ export function s3Target(
   };
 }
 
-/** Some stores accept the header for tags and ignore it. @returns whether the object has the source's tags now */
+/**
+ * Some stores accept the header for tags and ignore it. Tags that somebody has set in the store are never replaced.
+ *
+ * @returns whether the object has the source's tags now
+ */
 async function mendTags(s3: S3Client, key: string, { attributes }: TargetFile): Promise<boolean> {
   const tags = attributes[s3TagsAttribute];
   if (!tags) return true;
-  if (await keepsTags(s3, key, tags)) return true;
+  let state = await checkTags(s3, key, tags);
   try {
-    await s3.putTags(key, tags);
+    if (state === "untagged") state = await s3.putTags(key, tags).then(() => checkTags(s3, key, tags));
   } catch (thrown) {
     if (QuorumError.from(thrown).retryable) throw thrown;
-    return false;
   }
-  return (await keepsTags(s3, key, tags)) ?? true;
+  return state === "kept" || state === "hidden";
 }

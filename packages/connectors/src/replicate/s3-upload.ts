@@ -2,7 +2,8 @@ import { createHash } from "node:crypto";
 import { QuorumError } from "@quorumfs/core";
 import { forEachPart, partBytesMin } from "../s3/content.js";
 import type { S3Client, S3Headers } from "../s3/s3-client.js";
-import { lacksTagging, taggingHeader } from "../s3/s3-tags.js";
+import { S3Refusal } from "../s3/s3-refusal.js";
+import { taggingHeader } from "../s3/s3-tags.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { SourceFile, Task } from "./target.js";
 
@@ -60,8 +61,12 @@ async function withHeaders<T>({ headers, source }: ObjectUpload, send: (headers:
   } catch (thrown) {
     const { retryable, message } = QuorumError.from(thrown);
     if (tags === undefined || retryable) throw thrown;
-    if (source.isUnderDeny || !lacksTagging(thrown))
+    const refusal = S3Refusal.of(thrown);
+    if (source.isUnderDeny || !refusal?.isUnsupported)
       source.losses.acceptWithoutTags(`a Deny may test its tags, and the store refuses it with them: ${message}`);
+    // Only 501 says that the store has no tags at all. Backblaze B2 answers 400, as others do to tags that they dislike.
+    else if (refusal.status !== 501)
+      source.losses.accept({ part: "tags", message: `it is left out, since the store refuses its tags: ${message}` });
     return attempt(untagged);
   }
 }

@@ -2,6 +2,13 @@ import { invalidArgument, parseS3Tags } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 import { childrenOf, S3Connection, type S3ConnectionOptions, textOf } from "./adapters/s3-connection.js";
 import { percentEncoded } from "./percent-encoded.js";
+import { S3Refusal } from "./s3-refusal.js";
+
+/**
+ * The metadata entry that identifies the source file of a replicated object. It holds the file's etag, a hash of its
+ * attributes and a hash of its path. The S3 ETag cannot serve for this, because it depends on parts and encryption.
+ */
+export const sourceEntry = "quorumfs-source";
 
 /** By lower-case name. Values are sent as UTF-8, but not all stores accept more than ASCII. */
 export type S3Headers = Readonly<Record<string, string>>;
@@ -70,10 +77,16 @@ export class S3Client {
     return size === undefined ? undefined : { key, size, etag: header("etag"), header };
   }
 
-  /** @returns them as the header `x-amz-tagging` has them */
-  async tags(key: string): Promise<string> {
-    const { document } = await this.#connection.call({ method: "GET", key, query: { tagging: "" } });
-    if (document?.name !== "Tagging") throw invalidArgument(`${this.url} does not answer with the tags of ${key}`);
+  /** @returns them as the header `x-amz-tagging` has them; undefined if the store has no tags at all */
+  async tags(key: string): Promise<string | undefined> {
+    const answer = await this.#connection
+      .call({ method: "GET", key, query: { tagging: "" } })
+      .catch((thrown: unknown) => {
+        if (S3Refusal.of(thrown)?.status !== 501) throw thrown;
+      });
+    // A store that ignores the query sends the object, whose content may be such a document too.
+    if (answer?.document?.name !== "Tagging" || answer.header(`x-amz-meta-${sourceEntry}`)) return undefined;
+    const { document } = answer;
     const tags = childrenOf(childrenOf(document, "TagSet")[0], "Tag");
     return tags.map((tag) => ["Key", "Value"].map((name) => percentEncoded(textOf(tag, name))).join("=")).join("&");
   }
@@ -87,6 +100,7 @@ export class S3Client {
     await this.putDocument(key, "tagging", `<Tagging><TagSet>${set.join("")}</TagSet></Tagging>`);
   }
 
+  /** Only for a store that has shown that it knows the subresource. Another may replace the object's content by `xml`. */
   async putDocument(key: string, subresource: "tagging" | "retention" | "legal-hold", xml: string): Promise<void> {
     const headers = { "content-type": "application/xml" };
     await this.#connection.call({ method: "PUT", key, query: { [subresource]: "" }, headers, body: Buffer.from(xml) });
@@ -96,6 +110,12 @@ export class S3Client {
   async hasObjectLock(): Promise<boolean> {
     const { document } = await this.#connection.call({ method: "GET", query: { "object-lock": "" } });
     return textOf(document, "ObjectLockEnabled") === "Enabled";
+  }
+
+  /** Whether a delete leaves the object's bytes behind, as an older version. */
+  async isVersioned(): Promise<boolean> {
+    const { document } = await this.#connection.call({ method: "GET", query: { versioning: "" } });
+    return textOf(document, "Status") !== "";
   }
 
   /** Looks for exactly this key in the listing. Some stores answer HEAD and GET for keys that they do not list. */
@@ -140,7 +160,10 @@ export class S3Client {
 
   async createUpload(key: string, headers: S3Headers = {}): Promise<S3Upload> {
     const { document } = await this.#connection.call({ method: "POST", key, query: { uploads: "" }, headers });
-    return { key, uploadId: textOf(document, "UploadId") };
+    const uploadId = textOf(document, "UploadId");
+    // Without an id, the store would take each part for the whole object, and an abort for its deletion.
+    if (uploadId === "") throw invalidArgument(`${this.url} does not support multipart uploads`);
+    return { key, uploadId };
   }
 
   /** @param partNumber 1 to 10,000 @param body at least 5 MiB, except in the last part @returns its ETag */

@@ -1,22 +1,26 @@
-import { QuorumError } from "@quorumfs/core";
-import { sortedTags } from "../history/version.js";
+import { keepingS3Tags, QuorumError } from "@quorumfs/core";
 import type { S3Client } from "./s3-client.js";
-import { S3Refusal } from "./s3-refusal.js";
 
 export const taggingHeader = "x-amz-tagging";
 
-/** Whether the store has refused a request because it has no tags at all. No Deny can test any there. */
-export function lacksTagging(thrown: unknown): boolean {
-  return S3Refusal.of(thrown)?.status === 501;
-}
-
-/** Whether an object has exactly these tags. @returns undefined if the key may not read them */
-export async function keepsTags(s3: S3Client, key: string, tags: string): Promise<boolean | undefined> {
+/**
+ * Asks whether an object has these tags. It may have more.
+ *
+ * @returns `untagged` only from a store that has shown that it knows tags; `hidden` if the key may not read them
+ */
+export async function checkTags(
+  s3: S3Client,
+  key: string,
+  tags: string,
+): Promise<"kept" | "untagged" | "lacking" | "hidden"> {
   try {
-    return sortedTags(await s3.tags(key)) === sortedTags(tags);
+    const present = await s3.tags(key);
+    if (present === undefined) return "lacking";
+    const { adds, conflicts } = keepingS3Tags({ source: tags, copy: present });
+    return !adds && !conflicts ? "kept" : present === "" ? "untagged" : "lacking";
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
     if (retryable) throw thrown;
-    return code === "permission_denied" ? undefined : false;
+    return code === "permission_denied" ? "hidden" : "lacking";
   }
 }

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { promisify } from "node:util";
-import { ListObjectsV2Command } from "@aws-sdk/client-s3";
+import { ListObjectsV2Command, PutBucketVersioningCommand } from "@aws-sdk/client-s3";
 import { afterAll, beforeAll, expect } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 import { runInProcess } from "@quorumfs/test-support/cli";
@@ -97,4 +97,21 @@ testWith("minio", "mc")("in MinIO, a key need not delete, and a full quota does 
   });
   await expectPruned(place, store.environment);
   await verifyAndRestore(place, "minio", store.environment);
+});
+
+testWith("minio")("in a versioned store, prune calls nothing freed", async () => {
+  await using store = await startOtherStore("minio");
+  const VersioningConfiguration = { Status: "Enabled" } as const;
+  await store.s3.send(new PutBucketVersioningCommand({ Bucket: store.bucket, VersioningConfiguration }));
+  await createTwo(`s3://${store.bucket}`, "versioned", store.environment);
+  const asText = await runInProcess(
+    ["backup", "prune", `s3://${store.bucket}`, "--keep-last=1", "--dry-run"],
+    store.environment,
+  );
+  expect(asText.stderr).toContain("lifecycle rule");
+  for (const flag of [" --dry-run", ""]) {
+    const result = await backup(`prune s3://${store.bucket} --keep-last 1${flag}`, store.environment);
+    expect(result).toMatchObject({ code: 0, freedBytes: 0 });
+    expect(result.deletedBytes).toBeGreaterThan(17 * 2 ** 20);
+  }
 });

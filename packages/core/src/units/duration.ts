@@ -23,6 +23,21 @@ export function parseDuration(text: string): number {
   throw invalidArgument(`${JSON.stringify(text)} is not a duration; write it as 500ms, 30s, 5m or 1h30m`);
 }
 
+/**
+ * Reads a duration that decides what is deleted, or how long it is protected. For restic and others, `1m` is a month, so
+ * `m` is taken only after hours, as in `1h30m`.
+ *
+ * @throws QuorumError `invalid_argument`
+ */
+export function parseKeepDuration(text: string): number {
+  const ms = parseDuration(text);
+  const [, amount] = /^[^h]*?([\d.]+)m(?!s|in)/.exec(text) ?? [];
+  if (amount === undefined) return ms;
+  throw invalidArgument(
+    `${amount}m could mean minutes or months; write ${amount}min, or ${Math.ceil(Number(amount) * 30)}d`,
+  );
+}
+
 /** Formats a duration: `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
 export function durationText(seconds: number): string {
   const whole = Math.ceil(seconds);
