@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { formatBytes, parseBytes } from "../src/units/bytes.js";
-import { parseDuration } from "../src/units/duration.js";
+import { parseDuration, parseKeepDuration } from "../src/units/duration.js";
 import { parsePercentage } from "../src/units/percentage.js";
 
 describe("sizes", () => {
@@ -42,6 +42,12 @@ describe("durations", () => {
 
   test.each(["", "30", "s", "1x", "-1s", "1s 2", "1 s"])("rejects %j", (text) => {
     expect(() => parseDuration(text)).toThrow("is not a duration");
+  });
+
+  test("where data is at stake, an m that could be a month is refused", () => {
+    expect(() => parseKeepDuration("1m")).toThrow("write 1min, or 30d");
+    for (const text of ["2m3d", "1d6m", "1.5m", "1m12h"]) expect(() => parseKeepDuration(text)).toThrow("months");
+    for (const text of ["1min", "1h30m", "500ms", "30d"]) expect(parseKeepDuration(text)).toBe(parseDuration(text));
   });
 });
 

@@ -5,6 +5,7 @@ import {
   isWildcard,
   parseBytes,
   parseDuration,
+  parseKeepDuration,
   parsePercentage,
 } from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
@@ -424,12 +425,12 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       zone: values.zone,
       machine: values.machine === "" ? undefined : values.machine,
       capacityBytes: values.capacity === "" ? 0 : parseBytes(values.capacity),
-      uploadLeaseMs: parseDuration(values["upload-lease"]),
+      uploadLeaseMs: parseKeepDuration(values["upload-lease"]),
       retireAfterMs: parseDuration(values["retire-after"]),
-      quarantineMs: parseDuration(values["quarantine-period"]),
+      quarantineMs: parseKeepDuration(values["quarantine-period"]),
       fullBelow: parsePercentage(values["full-below"]),
       linksCopies: values["link-copies"],
-      auditKeepMs: parseDuration(values["audit-keep"]),
+      auditKeepMs: parseKeepDuration(values["audit-keep"]),
       auditBytesMax: parseBytes(values["audit-size"]),
       scrubPeriodMs: values["scrub-period"] === "0" ? 0 : parseDuration(values["scrub-period"]),
     }),

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { ChunkCacheOptions } from "@quorumfs/client";
-import { invalidArgument, type KmsSettings, parseBytes, parseDuration, requireWholeNumber } from "@quorumfs/core";
+import { invalidArgument, type KmsSettings, parseBytes, parseKeepDuration, requireWholeNumber } from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseJoin, parseTlsNames } from "@quorumfs/security";
 import {
@@ -339,7 +339,7 @@ export function binaryConfigOf(values: FlagValues<typeof flags>): BinaryConfig {
       domains: values.domain.map(String),
       ...(websitePort !== undefined && { websitePort }),
       ...(values["website-domain"].length > 0 && { websiteDomains: values["website-domain"].map(String) }),
-      uploadsAbandonedAfterMs: parseDuration(values["abandon-uploads"]),
+      uploadsAbandonedAfterMs: parseKeepDuration(values["abandon-uploads"]),
       transfersMax: values["max-transfers"],
       publicAcls: values["public-acls"],
       ...(values["minio-metrics"] === "public" && { minioMetrics: "public" }),

@@ -18,7 +18,7 @@ import {
   countText,
   formatBytes,
   invalidArgument,
-  parseDuration,
+  parseKeepDuration,
   QuorumError,
 } from "@quorumfs/core";
 import { readKey, systemRandom } from "@quorumfs/platform";
@@ -196,7 +196,7 @@ export async function prune(
   if (last !== undefined && !(Number.isInteger(last) && last >= 1)) {
     throw invalidArgument("--keep-last must be a whole number from 1");
   }
-  const withinMs = within === undefined ? 0 : parseDuration(within);
+  const withinMs = within === undefined ? 0 : parseKeepDuration(within);
   const keep = (last ?? within) === undefined ? undefined : { last: last ?? 1, withinMs };
   const result = await withRun(context, values, (run) => pruneSnapshots(run, { snapshots, keep, dryRun }));
   const lines = [

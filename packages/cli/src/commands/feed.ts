@@ -1,5 +1,5 @@
 import type { BucketInfo } from "@quorumfs/client";
-import { feedKeepMsDefault, invalidArgument, parseDuration } from "@quorumfs/core";
+import { feedKeepMsDefault, invalidArgument, parseDuration, parseKeepDuration } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { scopeOf } from "../transfer/remote-files.js";
@@ -30,7 +30,7 @@ const on = command({
   examples: [["$0 feed on files --keep 30d", "Keep changes for a month"]],
   async run({ operands: [bucket = ""], values: { keep } }, context) {
     const { feedKeepMs } = await (await context.cluster()).buckets.info(bucket, operationOptions(context));
-    const keepMs = keep === undefined ? feedKeepMs || feedKeepMsDefault : Math.round(parseDuration(keep));
+    const keepMs = keep === undefined ? feedKeepMs || feedKeepMsDefault : Math.round(parseKeepDuration(keep));
     if (keepMs === 0) throw invalidArgument("--keep must be at least 1s");
     await setFeed(context, bucket, keepMs);
   },
@@ -74,6 +74,6 @@ async function setFeed(context: Context, name: string, keepMs: number): Promise<
 function lineOf({ name, feedKeepMs }: BucketInfo): string {
   if (feedKeepMs === undefined) return `${name}: off until it is first watched`;
   if (feedKeepMs === 0) return `${name}: off`;
-  const unit = ["d", "h", "m"].find((candidate) => feedKeepMs % parseDuration(`1${candidate}`) === 0) ?? "s";
+  const unit = ["d", "h", "min"].find((candidate) => feedKeepMs % parseDuration(`1${candidate}`) === 0) ?? "s";
   return `${name}: on, keeps changes for ${feedKeepMs / parseDuration(`1${unit}`)}${unit}`;
 }

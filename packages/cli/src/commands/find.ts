@@ -5,7 +5,7 @@ import type { InferredOptionTypes } from "yargs";
 import { command } from "../command.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
 import { literalOption } from "../options/shared-options.js";
-import { parseMoment } from "../options/moment.js";
+import { parseCutOff } from "../options/moment.js";
 import { listingLine, printable } from "../output/wording.js";
 import { nameMatcher } from "../transfer/path-filter.js";
 import { searchRemote, searchRoots } from "../transfer/search-remote.js";
@@ -69,8 +69,8 @@ function predicateOf(values: InferredOptionTypes<typeof criteria>, clock: Clock)
   const hasLowerName = iname === undefined ? () => true : nameMatcher(iname.toLowerCase());
   const bytesMin = min === undefined ? 0 : parseBytes(min);
   const bytesMax = max === undefined ? Infinity : parseBytes(max);
-  const sinceMs = newer === undefined ? -Infinity : parseMoment("newer-than", newer, clock);
-  const untilMs = older === undefined ? Infinity : parseMoment("older-than", older, clock);
+  const sinceMs = newer === undefined ? -Infinity : parseCutOff("newer-than", newer, clock);
+  const untilMs = older === undefined ? Infinity : parseCutOff("older-than", older, clock);
   return ({ path, size, modifiedAt }) => {
     const atMs = modifiedAt.getTime();
     if (size < bytesMin || size > bytesMax || atMs < sinceMs || atMs >= untilMs) return false;

@@ -2,7 +2,7 @@ import type { AbortedUpload, UnfinishedUpload } from "@quorumfs/client";
 import { formatBytes, invalidArgument, nameNodes, type NodeFailure, QuorumError } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
-import { parseMoment } from "../options/moment.js";
+import { parseCutOff } from "../options/moment.js";
 import { tableText } from "../output/table.js";
 import { printable, timeText } from "../output/wording.js";
 import { partialSuccess, Reported } from "../transfer/for-each-file.js";
@@ -92,7 +92,7 @@ async function find(
   remote: string | undefined,
   idle: string | undefined,
 ): Promise<{ readonly uploads: readonly UnfinishedUpload[]; readonly unreachable: readonly NodeFailure[] }> {
-  const activeUntilMs = idle === undefined ? Infinity : parseMoment("idle", idle, context.clock);
+  const activeUntilMs = idle === undefined ? Infinity : parseCutOff("idle", idle, context.clock);
   const location = remote === undefined ? undefined : await scopeOf(context, remote);
   const cluster = await context.cluster();
   const options = operationOptions(context);

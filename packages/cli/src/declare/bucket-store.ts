@@ -53,6 +53,6 @@ export function declaredStore(
 
 /** Formats a duration without rounding, in the largest unit that divides it. */
 export function exactDuration(ms: number): string {
-  const unit = ["d", "h", "m", "s"].find((candidate) => ms % parseDuration(`1${candidate}`) === 0) ?? "ms";
+  const unit = ["d", "h", "min", "s"].find((candidate) => ms % parseDuration(`1${candidate}`) === 0) ?? "ms";
   return `${ms / parseDuration(`1${unit}`)}${unit}`;
 }

@@ -18,7 +18,7 @@ import {
   formatBytes,
   minioSettings,
   parseBytes,
-  parseDuration,
+  parseKeepDuration,
   publicAccessBlock,
   type SettingKindIn,
   settingKindsIn,
@@ -103,7 +103,7 @@ export function readBucket(entry: Entry): DeclaredBucket {
     },
     store: store && readStore(store),
     audit: audit?.oneOf(["off", "writes", "all"]),
-    feedKeepMs: feed?.check(() => (feed.word() === "off" ? 0 : checkFeedKeepMs(parseDuration(feed.word())))),
+    feedKeepMs: feed?.check(() => (feed.word() === "off" ? 0 : checkFeedKeepMs(parseKeepDuration(feed.word())))),
     access: fields.public?.oneOf(["none", "read", "list"]),
     settings,
   };

@@ -1,4 +1,4 @@
-import { type Clock, invalidArgument, parseDuration } from "@quorumfs/core";
+import { type Clock, invalidArgument, parseDuration, parseKeepDuration } from "@quorumfs/core";
 import { dateAt, parseTimeMs } from "../adapters/parse-time.js";
 
 /**
@@ -6,13 +6,18 @@ import { dateAt, parseTimeMs } from "../adapters/parse-time.js";
  *
  * @throws QuorumError `invalid_argument`
  */
-export function parseMoment(flag: string, text: string, clock: Clock): number {
+export function parseMoment(flag: string, text: string, clock: Clock, parseAge = parseDuration): number {
   // Dates contain dashes; durations do not.
-  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() - parseDuration(text);
+  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() - parseAge(text);
   if (!Number.isNaN(atMs)) return atMs;
   throw invalidArgument(
     `--${flag} ${JSON.stringify(text)} is not a duration like 2h or a time like 2026-11-20T16:00:00Z`,
   );
+}
+
+/** As {@link parseMoment}, where the moment chooses what is deleted. */
+export function parseCutOff(flag: string, text: string, clock: Clock): number {
+  return parseMoment(flag, text, clock, parseKeepDuration);
 }
 
 /**
@@ -32,7 +37,7 @@ export function parseExpiry(text: string, clock: Clock): ReturnType<typeof dateA
 /** Parses the end of a lock. @throws QuorumError `invalid_argument` unless it is in the future */
 export function parseEnd(flag: string, text: string, clock: Clock): ReturnType<typeof dateAt> {
   // Dates contain dashes; durations do not.
-  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() + parseDuration(text);
+  const atMs = text.includes("-") ? parseTimeMs(text) : clock.wallMs() + parseKeepDuration(text);
   if (atMs > clock.wallMs()) return dateAt(atMs);
   throw invalidArgument(
     `--${flag} ${JSON.stringify(text)} is not a future time like 2030-01-01 or a duration like 90d`,

@@ -59,7 +59,7 @@ notificationTargets: [hook]
 buckets:
   - name: all
     audit: writes
-    feed: 90m
+    feed: 90min
     lock: governance:3d
     quota: 1234567
     store: {scheme: default, after: 2h}

@@ -107,6 +107,53 @@ test.each(Object.keys(copies))("%s carries tags, or leaves the file out until th
   expect(await tagsIn(to)).toEqual(whole);
 });
 
+test.each(["sync", "mc mirror"])("%s never takes a tag from a copy whose content is current", async (name) => {
+  const copy = (user = "full", flags = "") => copies[name](user, flags);
+  const set = (path, attributes) => cluster.admin.setAttributes(path, attributes);
+  await copy();
+  await set(`${to}/open`, { "s3:tags": "withdrawn=yes" });
+  expect(await copy()).toMatchObject({ code: 0, err: "" });
+  // New metadata and tags arrive beside it, but not by a key that cannot see it or set it again.
+  await set(`${from}/open`, { owner: "zoe", "s3:tags": "team=a" });
+  for (const user of ["blind", "looker"].slice(0, name === "sync" ? 1 : 2)) {
+    expect((await copy(user, " --allow-exposure")).code).not.toBe(0);
+    expect(await tagsIn(to)).toMatchObject({ open: "withdrawn=yes" });
+  }
+  expect(await copy()).toMatchObject({ code: 0, err: "" });
+  const both = "team=a&withdrawn=yes";
+  expect((await cluster.admin.stat(`${to}/open`)).file.attributes).toMatchObject({ owner: "zoe", "s3:tags": both });
+  await set(`${from}/open`, { owner: "zoe", "s3:tags": "withdrawn=no" });
+  expect(await copy()).toMatchObject(listed("keeps its own value of a tag"));
+  expect(await copy("full", " --allow-loss tags")).toMatchObject({ code: 0 });
+  expect(await tagsIn(to)).toMatchObject({ open: both });
+  await cluster.admin.put(`${from}/open`, "new content");
+  expect(await copy()).toMatchObject({ code: 0, err: "" });
+  expect(await tagsIn(to)).toMatchObject({ open: "" });
+});
+
+test("sync narrows the ACL of a copy whose content is current, and never widens it", async () => {
+  const sync = (flags = "") => copies.sync("full", flags);
+  const aclOfCopy = async () => (await cluster.admin.stat(`${to}/open`)).file.attributes["s3:acl"];
+  await cluster.admin.put(`${to}/open`, "x", { attributes: { "s3:acl": "public-read" } });
+  expect([await sync(), await aclOfCopy()]).toMatchObject([{ code: 0 }, undefined]);
+  await cluster.admin.setAttributes(`${from}/open`, { owner: "zoe", "s3:acl": "public-read" });
+  expect([await sync(), await aclOfCopy()]).toMatchObject([listed("--allow-loss acl"), undefined]);
+  expect([await sync(" --allow-loss acl"), await aclOfCopy()]).toMatchObject([{ code: 0 }, undefined]);
+});
+
+test("prune counts the backups whose loss was accepted, and says that it keeps the others", async () => {
+  const place = bench.path("backup");
+  await cluster.admin.buckets.create("saved");
+  await cluster.admin.put("saved/a", "x", { attributes: tagged });
+  const create = (flags = "") => run("blind", `backup create ${place} saved --live${flags}`);
+  const prune = (flags = "--keep-last 1") => run("blind", `backup prune ${place} ${flags}`);
+  for (const _ of [1, 2]) expect(await create()).toMatchObject({ code: 9 });
+  expect(await prune()).toMatchObject({ code: 0, err: expect.stringContaining("kept 2 snapshots of runs") });
+  for (const _ of [1, 2]) expect(await create(" --allow-loss tags")).toMatchObject({ code: 0 });
+  expect(await prune("--keep-within 1m")).toMatchObject({ code: 2, err: expect.stringContaining("1min, or 30d") });
+  expect(await prune()).toMatchObject({ code: 0, out: expect.stringContaining("1 snapshot kept") });
+});
+
 test("a key that may delete the source copies and moves the tags that it cannot see", async () => {
   for (const line of [`sync ${from} ${to}`, `mv -r ${from} ${to}`])
     expect(await run("renamer", line)).toMatchObject({ code: 0, err: "" });
@@ -216,9 +263,16 @@ test("an encrypted file stays so in mc's copy, or is left out, and a plain copy 
     await cluster.admin.delete(`${to}/sealed`).catch(ignore("not_found"));
     expect(await mc("full", `${mirror} --allow-plaintext`, withoutKeys.url)).toMatchObject({ code: 0 });
     expect(await isEncrypted()).toBe(false);
-    expect(await mend()).toMatchObject({ code: 0 });
+    expect(await mend()).toMatchObject({ code: 0, err: "" });
     expect(await isEncrypted()).toBe(true);
   }
+  // Its owner's tag survives a new copy of an encrypted file, which stays readable.
+  const { attributes } = (await cluster.admin.stat(`${from}/sealed`)).file;
+  await cluster.admin.setAttributes(`${to}/sealed`, { ...attributes, "s3:tags": "withdrawn=yes" });
+  await cluster.admin.setAttributes(`${from}/sealed`, { ...attributes, owner: "zoe" });
+  expect(await run("full", `sync ${from} ${to}`)).toMatchObject({ code: 0, out: expect.stringContaining("copy 1") });
+  expect([await isEncrypted(), await tagsIn(to)]).toMatchObject([true, { sealed: "withdrawn=yes" }]);
+  expect(await mc("full", `cp t/${to}/sealed ${bench.path("opened")}`)).toEqual({ code: 0, err: "" });
 });
 
 test("replicate leaves out a file whose tags a store refuses, until both flags accept that", async () => {

@@ -38,7 +38,7 @@ function checkDuration(field: string, text: unknown): number {
   const ms = typeof text === "string" ? parseDuration(text) : 0;
   ensure(
     ms >= 60_000 && ms <= retentionMsMax,
-    `"${field}" of a snapshot schedule must be from 1m to 100 years, like 6h`,
+    `"${field}" of a snapshot schedule must be from 1min to 100 years, like 6h`,
   );
   return ms;
 }

@@ -73,7 +73,7 @@ export async function survivesAttack(engine: Engine): Promise<void> {
     quorumfs rm -r photos --all-versions --yes
     echo pay | quorumfs put - photos/small
     quorumfs snapshot create photos ${good}
-    quorumfs snapshot schedule photos --every 1m --keep 1
+    quorumfs snapshot schedule photos --every 1min --keep 1
     echo '${policyOf({ ...inPhotos, Effect: "Deny", Principal: { AWS: "root" }, Action: "*" })}' | quorumfs bucket set photos --policy -`);
   await mc("main", addUser("planted", "readwrite"));
   await waitUntil("the damage has arrived", async () => {

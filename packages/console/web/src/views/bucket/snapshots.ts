@@ -138,6 +138,9 @@ function scheduleText({ details }: EditedBucket): string {
   return every ? `every ${every}${lock ? `, locked for ${lock}` : ""}, keeping ${keep}` : "no schedule";
 }
 
+/** As on the command line. The cluster takes `1m` for a minute, where a month may be meant. */
+const noBareM = { pattern: String.raw`(?![^h]*\dm(?!s|in)).*`, title: "Write minutes as 15min, and a month as 30d" };
+
 function changeSchedule(bucket: EditedBucket): Promise<void> {
   const stored = bucket.details().settings.snapshotSchedule;
   const before = stored ?? { every: "1d", keep: 7 };
@@ -146,9 +149,14 @@ function changeSchedule(bucket: EditedBucket): Promise<void> {
   const schedule = () => ({ every: every(), keep: Number(keep()), ...(lock() && { lock: lock() }) });
   const fields = () =>
     fieldRow(
-      textField({ label: "Every", value: every, hint: "Like 15m, 6h or 1d", input: { required: true } }),
+      textField({ label: "Every", value: every, hint: "Like 15min, 6h or 1d", input: { required: true, ...noBareM } }),
       countField({ label: "Keep", value: keep, hint: "1 to 200", input: { required: true } }),
-      textField({ label: "Lock each for", value: lock, hint: "Cannot be lifted", input: { placeholder: "no lock" } }),
+      textField({
+        label: "Lock each for",
+        value: lock,
+        hint: "Cannot be lifted",
+        input: { placeholder: "no lock", ...noBareM },
+      }),
     );
   return settingsDialog(bucket, {
     title: "Snapshot schedule",
