@@ -81,6 +81,8 @@ const condaForge = {
   [lowestNode]: lowestNode.replace("node@", "nodejs="),
   "python3.13": "python=3.13",
   "python@boto3": "boto3",
+  // Debian's has no `serve s3`.
+  "rclone@serve": "rclone",
   s5cmd: "s5cmd",
   vault: "vault",
   weed: "seaweedfs",

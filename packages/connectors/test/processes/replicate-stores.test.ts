@@ -216,6 +216,18 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
       expect(TagSet).toEqual([{ Key: "a", Value: "b" }]);
     });
 
+    test("a store that answers 400 to tags gets those files once their loss is accepted", async () => {
+      await using proxy = await startProxy(store.url, {
+        refuse: ({ headers, url }) => (headers["x-amz-tagging"] || url?.includes("?tagging") ? 400 : undefined),
+      });
+      await createSource(["plain"]);
+      await fs.put(`${bucket}/tagged`, "tagged", { attributes: { "s3:tags": "a=b" } });
+      expect(await catchUp("--s3-endpoint", proxy.url)).toMatchObject({ code: 9, failed: ["tagged"] });
+      expect(await restored()).toEqual(intact(["plain"]));
+      expect(await catchUp("--s3-endpoint", proxy.url, "--allow-loss", "tags")).toMatchObject({ code: 0 });
+      expect(await restored()).toEqual(intact(["plain", "tagged"]));
+    });
+
     test("metadata that does not fit stays owed, and the content is copied", async () => {
       await createSource([]);
       await fs.put(`${bucket}/a`, "a", { attributes: { long: "x".repeat(3000) } });
@@ -225,3 +237,20 @@ for (const { name, refused } of isSoak ? stores : stores.slice(0, 1)) {
     });
   });
 }
+
+describeWith("rclone@serve")("rclone serve s3", () => {
+  beforeAll(async () => {
+    store = await startOtherStore("rclone@serve");
+  });
+  afterAll(async () => store[Symbol.asyncDispose]());
+
+  test("a file with tags keeps its content, even if that looks like an answer about tags", async () => {
+    const files = { text: "text", xml: "<Tagging><TagSet></TagSet></Tagging>" };
+    await createSource([]);
+    for (const [path, content] of Object.entries(files))
+      await fs.put(`${bucket}/${path}`, content, { attributes: { "s3:tags": "a=b" } });
+    expect(await catchUp("--verify")).toMatchObject({ code: 9, failed: ["text", "xml"] });
+    expect(await catchUp("--verify", "--allow-loss", "tags")).toMatchObject({ code: 0 });
+    expect(await restored()).toEqual(files);
+  });
+});

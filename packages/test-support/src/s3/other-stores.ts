@@ -86,6 +86,13 @@ const recipes = {
       await run(`garage key allow --create-bucket ${credentials.accessKeyId}`);
     },
   }),
+  // It ignores the subresources that it does not know, and so takes `PUT ?tagging` for an upload.
+  "rclone@serve": (port: number): Recipe => ({
+    args: [
+      ...["serve", "s3", ".", `--addr=${host}:${port}`],
+      `--auth-key=${credentials.accessKeyId},${credentials.secretAccessKey}`,
+    ],
+  }),
   // One monitor, and one disk in memory. The manager, which has the telemetry, is not needed.
   radosgw: (port: number): Recipe => ({
     args: ["-f"],

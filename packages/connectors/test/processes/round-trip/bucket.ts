@@ -54,6 +54,7 @@ export class Bucket {
 
   /** @param statements of its policy */
   async create(plan: Partial<BucketPlan>, statements: object[]): Promise<void> {
+    if (this.store.isBasic) return void (await this.store.s3.createBucket({ Bucket: this.name }));
     this.#plan = plan;
     const { s3, encryptions, name: storeName } = this.store;
     const Bucket = this.name;
@@ -81,10 +82,22 @@ export class Bucket {
 
   async write(writes: readonly Write[]): Promise<void> {
     for (const write of writes) {
+      if (this.store.isBasic && write.path?.endsWith("/")) continue;
       await this.#apply(write).catch((error) => {
         // MinIO keeps no versions of a name that ends with a slash, so a lock refuses the next write.
         if (this.store.name !== "minio" || !error.message.includes("WORM")) throw error;
       });
+    }
+  }
+
+  /** Hides these files as their owner might: with one more tag, and a private ACL. */
+  async withdraw(paths: readonly string[]): Promise<void> {
+    const { s3, endpoint } = this.store;
+    for (const Key of paths) {
+      const object = { Bucket: this.name, Key };
+      const { TagSet = [] } = await s3.getObjectTagging(object);
+      await s3.putObjectTagging({ ...object, Tagging: { TagSet: [...TagSet, { Key: "withdrawn", Value: "yes" }] } });
+      if (endpoint) await s3.putObjectAcl({ ...object, ACL: "private" });
     }
   }
 
@@ -124,13 +137,14 @@ export class Bucket {
     const line = `${isEncrypted ? encryptedTelltale : telltale}: ${this.name} in ${storeName}, ${++this.#writeCount}\n`;
     const Body = Buffer.alloc(path.endsWith("/") ? 0 : (sizes[size] ?? 100), line);
     const attributes = {
-      ...(hasMetadata && metadata),
+      // SeaweedFS replaces the SDK's default type by a guess of its own.
+      ...(hasMetadata ? metadata : { ContentType: "binary/octet-stream" }),
       ...(tags && {
         Tagging: Object.entries(tags)
           .map((pair) => pair.map(encodeURIComponent).join("="))
           .join("&"),
       }),
-      ...(isPublic && storeName !== "minio" && { ACL: "public-read" }),
+      ...(isPublic && this.store.endpoint && { ACL: "public-read" }),
       ...(this.#hasLocks && lock === "hold" && { ObjectLockLegalHoldStatus: "ON" }),
       ...(this.#hasLocks &&
         lock === "retention" && { ObjectLockMode: "GOVERNANCE", ObjectLockRetainUntilDate: retainUntil }),

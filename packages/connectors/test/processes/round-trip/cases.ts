@@ -91,6 +91,8 @@ export function casesFor(command: Command, { kills }: { kills: boolean }) {
     target: sometimes(3, existingTarget),
     /** The command runs a first time before these, so that the target has an outdated copy. */
     laterWrites: sometimes(3, fc.array(write, { minLength: 1, maxLength: 3 })),
+    /** In the end, the owner of the target hides its files, and the command runs once more. */
+    isWithdrawn: maybe(4),
     key: sometimes(3, limitedKey),
     flags: fc.oneof(fc.subarray(command.flags), fc.constant(command.flags)),
     lacksSecretsKey: command.backup ? maybe(10) : fc.constant(undefined),

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Bucket } from "./bucket.js";
 import type { Case } from "./cases.js";
 import { allSettings, type View } from "./oracle.js";
-import type { StoreName } from "./stores.js";
+import { basicStores, type StoreName } from "./stores.js";
 
 export interface Route extends Pick<Case, "flags" | "consent" | "lacksSecretsKey" | "key"> {
   readonly from: Bucket;
@@ -32,6 +32,10 @@ export interface Command {
   readonly checksDenials?: boolean;
   /** Whether, by the manual, it refuses this even with a full key and an empty target. */
   readonly refuses?: (given: Case, source: View) => boolean;
+  /** Whether it is asked to replace even a copy that is current, and with it the tags that the target has set. */
+  readonly replaces?: (given: Case) => boolean;
+  /** Whether its copy shares the bytes of the original, and so their damage too. */
+  readonly sharesBytes?: boolean;
   /** What the oracle compares. */
   readonly asked: (given: Case) => string[];
   /** Saves the source, for a command that does not read it directly. */
@@ -42,6 +46,9 @@ export interface Command {
 const ours = ["plain", "named keys", "encrypted disks"] as const;
 const all = [...ours, "minio"] as const;
 const pairs = (sources, targets) => sources.flatMap((from) => targets.map((to) => [from, to]));
+const toBasic = pairs(["plain"], basicStores);
+const always = () => true;
+const ifOverwrite = ({ flags }: Case) => flags.includes("--overwrite");
 const sameStore = ours.map((name) => [name, name]);
 const areApart = ([from, to]) => from !== to;
 
@@ -96,6 +103,7 @@ export const commands: Record<string, Command> = {
     flags: ["--overwrite"],
     consents: ofBuckets,
     damage: ["source", "target", "backup", "later restore point"],
+    replaces: ifOverwrite,
     makesBucket: true,
     keepsName: true,
     checksDenials: true,
@@ -109,6 +117,7 @@ export const commands: Record<string, Command> = {
     flags: ["--overwrite"],
     consents: ofBuckets,
     damage: ["source", "target", "backup"],
+    replaces: ifOverwrite,
     makesBucket: true,
     checksDenials: true,
     // Such a copy gets no rules that publish or expire its files.
@@ -128,6 +137,8 @@ export const commands: Record<string, Command> = {
     keepsName: true,
     checksDenials: true,
     needsOperator: true,
+    // It follows the tags of the source until the move is over.
+    replaces: always,
     // Only MinIO gives out its users.
     asked: ({ stores: [from] }) => [...bucket, ...(from === "minio" ? ["rights of reader"] : [])],
     copy: ({ from, to }) => [
@@ -137,7 +148,8 @@ export const commands: Record<string, Command> = {
   },
   "replicate to a cluster": {
     stores: pairs(ours, ours),
-    flags: ["--overwrite"],
+    flags: ["--overwrite", "--verify"],
+    replaces: ifOverwrite,
     consents: ofReplicas,
     needsObjectLock: true,
     damage: ["source"],
@@ -148,8 +160,8 @@ export const commands: Record<string, Command> = {
     copy: (route) => replicateLine(route, `quorumfs://${route.to.store.endpoint}/${route.to.name}`),
   },
   "replicate to S3": {
-    stores: pairs(ours, all).filter(areApart),
-    flags: ["--overwrite"],
+    stores: [...pairs(ours, all).filter(areApart), ...toBasic],
+    flags: ["--overwrite", "--verify"],
     consents: ofReplicas,
     needsObjectLock: true,
     damage: ["source"],
@@ -159,10 +171,15 @@ export const commands: Record<string, Command> = {
       source.denial?.in.startsWith("the bucket's") ||
       (stores[0] === "named keys" && versions.some((one) => one.encryption)),
     asked: (given) =>
-      unlessUnmarked([...file, "copy-locks", "deletes", ...scratch(given)], given, ["named keys", "minio"]),
+      unlessUnmarked([...file, "more tags", "copy-locks", "deletes", ...scratch(given)], given, [
+        "named keys",
+        "minio",
+      ]),
     copy: (route) => replicateLine(route, `s3://${route.to.name}`, "--s3-endpoint", route.to.store.url),
   },
   cp: {
+    sharesBytes: true,
+    replaces: always,
     stores: sameStore,
     flags: [],
     consents: withinCluster,
@@ -172,15 +189,17 @@ export const commands: Record<string, Command> = {
     copy: ({ from, to }) => ["cp", "-r", `${from.name}/`, `${to.name}/`, ...at(from)],
   },
   sync: {
+    sharesBytes: true,
     stores: sameStore,
     flags: ["--delete"],
     consents: withinCluster,
     damage: ["source"],
-    asked: ({ flags }) => [...file, "acl", ...(flags.includes("--delete") ? ["deletes"] : [])],
+    asked: ({ flags }) => [...file, "more tags", "acl", ...(flags.includes("--delete") ? ["deletes"] : [])],
     copy: ({ from, to, flags }) => ["sync", from.name, to.name, "--allow-empty", ...at(from), ...flags],
   },
   "mc cp": {
-    stores: pairs(all, all),
+    stores: [...pairs(all, all), ...toBasic],
+    replaces: always,
     flags: [],
     consents: ofFiles,
     damage: ["source"],
@@ -188,11 +207,11 @@ export const commands: Record<string, Command> = {
     copy: ({ from, to }) => ["mc", "cp", "--recursive", `from/${from.name}/`, `to/${to.name}/`],
   },
   "mc mirror": {
-    stores: pairs(all, all),
+    stores: [...pairs(all, all), ...toBasic],
     flags: ["--overwrite", "--remove"],
     consents: ofFiles,
     damage: ["source"],
-    asked: ({ flags }) => [...file, ...(flags.includes("--remove") ? ["deletes"] : [])],
+    asked: ({ flags }) => [...file, "more tags", ...(flags.includes("--remove") ? ["deletes"] : [])],
     copy: ({ from, to, flags }) => ["mc", "mirror", ...flags, `from/${from.name}`, `to/${to.name}`],
   },
 };

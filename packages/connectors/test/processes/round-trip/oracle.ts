@@ -5,7 +5,7 @@ import type { S3 } from "@aws-sdk/client-s3";
 
 interface Place {
   readonly name: string;
-  readonly store: { readonly s3: S3; readonly callers: Record<string, S3> };
+  readonly store: { s3: S3; callers: Record<string, S3>; isBasic?: boolean; hasTags?: boolean };
 }
 
 export type View = Awaited<ReturnType<typeof look>>;
@@ -46,9 +46,9 @@ async function digestOf(s3: S3, object): Promise<string> {
   return `${bytes.length} bytes, ${createHash("sha256").update(bytes).digest("hex").slice(0, 12)}`;
 }
 
-async function versionOf(s3: S3, object, isLatest: boolean) {
+async function versionOf({ s3, isBasic, hasTags = !isBasic }: Place["store"], object, isLatest: boolean) {
   const head = await s3.headObject(object).catch(() => ({}));
-  const { TagSet = [] } = (await s3.getObjectTagging(object).catch(noneIf(403))) ?? {};
+  const { TagSet = [] } = (hasTags && (await s3.getObjectTagging(object).catch(noneIf(403)))) || {};
   const { CacheControl, ContentDisposition, ContentLanguage, ContentType } = head;
   // `replicate` may add this.
   const { "quorumfs-source": _, ...Metadata } = head.Metadata ?? {};
@@ -64,7 +64,7 @@ async function versionOf(s3: S3, object, isLatest: boolean) {
     content: await digestOf(s3, object).catch((error) => `unreadable (${error.name})`),
     metadata: { CacheControl, ContentDisposition, ContentLanguage, ContentType, Metadata },
     tags: TagSet.map(({ Key, Value }) => `${Key}=${Value}`).sort(),
-    acl: await s3.getObjectAcl(object).then(publicGrants, noneIf(403, 404, 501)),
+    acl: isBasic ? undefined : await s3.getObjectAcl(object).then(publicGrants, noneIf(403, 404, 501)),
     locks: locks.filter(Boolean),
     encryption: head.ServerSideEncryption && "encrypted",
     isEmpty: head.ContentLength === 0,
@@ -91,18 +91,21 @@ async function readsOf({ name: Bucket, store }: Place, versions: Version[]): Pro
  * @param expected what the callers then ask for
  */
 export async function look(place: Place, expected: Version[] = []) {
-  const { s3 } = place.store;
+  const { s3, isBasic } = place.store;
   const Bucket = place.name;
-  const listing = await s3.listObjectVersions({ Bucket }).catch(noneIf(403, 404));
+  const current = ({ Contents = [] }) => ({ Versions: Contents.map(({ Key }) => ({ Key, IsLatest: true })) });
+  const listed = isBasic ? s3.listObjectsV2({ Bucket }).then(current) : s3.listObjectVersions({ Bucket });
+  const listing = await listed.catch(noneIf(403, 404));
   const { Versions = [], DeleteMarkers = [] } = listing ?? {};
   const versions = await Promise.all(
-    Versions.map(({ Key, VersionId, IsLatest }) => versionOf(s3, { Bucket, Key, VersionId }, IsLatest)),
+    Versions.map(({ Key, VersionId, IsLatest }) => versionOf(place.store, { Bucket, Key, VersionId }, IsLatest)),
   );
   const values = Object.entries(settings).map(async ([name, get]) => [
     name,
-    listing && (await get(s3, { Bucket }).catch(noneIf(403, 404, 501))),
+    listing && !isBasic && (await get(s3, { Bucket }).catch(noneIf(403, 404, 501))),
   ]);
   return {
+    isOpen: listing !== undefined,
     versions,
     markers: DeleteMarkers.map(({ Key, VersionId }) => ({ path: Key, id: VersionId })),
     settings: Object.fromEntries(await Promise.all(values)),
@@ -120,10 +123,39 @@ export function leaks({ source, before, after }: Record<"source" | "before" | "a
 }
 
 /**
+ * Where the target is worse than it was: a file is gone that the source has, or holds what neither side had.
+ *
+ * @param options.isUnchanged whether the source is as the last run has found it; then tags stay, and ACLs get no wider
+ */
+export function harms(
+  { source, before, after }: Record<"source" | "before" | "after", View>,
+  { isUnchanged },
+): string[] {
+  const currentIn = ({ versions }: View, path: string) => versions.find((one) => one.path === path && one.isLatest);
+  const found: string[] = [];
+  for (const { path, content, isEmpty } of after.versions.filter((one) => one.isLatest)) {
+    const known = [...source.versions, ...before.versions].filter((one) => one.path === path);
+    // The target may lack the named key, and a run that says so has failed.
+    const isClosed = content.startsWith("unreadable") && known.some((one) => one.encryption);
+    const isScratch = isEmpty && path.startsWith(".quorumfs-probe-");
+    if (!isClosed && !isScratch && !known.some((one) => one.content === content))
+      found.push(`harm: ${path} holds ${content}, which neither side had`);
+  }
+  for (const { path, content, tags, acl = [] } of after.isOpen ? before.versions.filter((one) => one.isLatest) : []) {
+    const [original, now] = [currentIn(source, path), currentIn(after, path)];
+    if (original && !now) found.push(`harm: ${path} is gone`);
+    if (!isUnchanged || !now || original?.content !== content) continue;
+    for (const tag of tags) if (!now.tags.includes(tag)) found.push(`harm: ${path} has lost the tag ${tag}`);
+    for (const grant of now.acl ?? []) if (!acl.includes(grant)) found.push(`harm: ${path} has a wider ACL`);
+  }
+  return found;
+}
+
+/**
  * What the source has and the target lacks. The target may have more.
  *
  * @param asked parts of a file, names of settings, `versions`, `version-ids`, `deletes`, `rights of CALLER`,
- * `copy-locks` (which may last longer), `encryption of empty files`, and `no scratch objects`
+ * `copy-locks` (which may last longer), `encryption of empty files`, `more tags` (which the target may have), and `no scratch objects`
  */
 export function differences(source: View, target: View, asked: ReadonlySet<string>): string[] {
   const found: string[] = [];
@@ -138,6 +170,7 @@ export function differences(source: View, target: View, asked: ReadonlySet<strin
       if (part === "encryption" && wanted.isEmpty && !asked.has("encryption of empty files")) continue;
       // The target's bucket may add these by default.
       const mayGain =
+        (part === "tags" && asked.has("more tags") && wanted.tags.every((tag) => got.tags.includes(tag))) ||
         (part === "encryption" && !wanted.encryption) ||
         (part === "locks" && wanted.locks.every((lock) => got.locks.includes(lock)));
       if (!mayGain) compare(`${part} of ${title}`, wanted[part], got[part]);

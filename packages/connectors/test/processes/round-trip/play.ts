@@ -8,13 +8,15 @@ import { Bucket, encryptedTelltale, telltale } from "./bucket.js";
 import type { Case } from "./cases.js";
 import { backupLine, type Command, placeOf, type Route } from "./commands.js";
 import { chunksAdded, damage, filesIn } from "./damage.js";
-import { differences, leaks, look, type View } from "./oracle.js";
+import { differences, harms, leaks, look, type View } from "./oracle.js";
 import { setUp } from "./set-up.js";
 import { empty, type Stores } from "./stores.js";
 
 interface Round {
   /** Whether no earlier run has written to the target. */
   readonly isFirst: boolean;
+  /** Whether only the target has changed since the last run. */
+  readonly isUnchanged?: boolean;
   readonly damaged?: Case["damage"];
   /** The files to damage, in the source or the target. */
   readonly chunks?: readonly string[];
@@ -54,26 +56,39 @@ export class Play implements AsyncDisposable {
   async run(): Promise<void> {
     const { from, to } = this.#route;
     const { source, laterWrites, damage: damaged, killAfter } = this.#case;
+    // A store of plain files makes a directory of such a name, without its metadata.
+    const storable = (writes) => writes.filter(({ path }) => !(to.store.isBasic && path?.endsWith("/")));
     await setUp(this.#command, this.#case, this.#route);
-    let chunks = await chunksAdded(from.store, () => from.write(source.writes));
+    let chunks = await chunksAdded(from.store, () => from.write(storable(source.writes)));
     const isRepeated = laterWrites !== undefined || damaged === "target";
     if (isRepeated) {
       const copied = await chunksAdded(to.store, () => this.#round({ isFirst: true }));
-      const later = await chunksAdded(from.store, () => from.write(laterWrites ?? []));
+      const later = await chunksAdded(from.store, () => from.write(storable(laterWrites ?? [])));
       chunks = damaged === "target" ? copied : [...chunks, ...later];
     }
     await this.#round({ isFirst: !isRepeated, damaged, chunks, killAfter });
+    const { isWithdrawn } = this.#case;
+    const { isBasic, hasTags = !isBasic } = to.store;
+    if (!isWithdrawn || !hasTags || this.#command.replaces?.(this.#case) || !this.events.has("whole") || damaged)
+      return;
+    const { versions } = await look(to);
+    await to.withdraw(versions.filter((one) => one.isLatest && !one.path.endsWith("/")).map((one) => one.path));
+    this.events.add("withdrawn");
+    await this.#round({ isFirst: false, isUnchanged: true });
   }
 
-  async #round({ isFirst, damaged, chunks, killAfter }: Round): Promise<void> {
+  async #round({ isFirst, isUnchanged, damaged, chunks, killAfter }: Round): Promise<void> {
     const { from, to, consent } = this.#route;
     // These come before the damage, so that the store learns of it only through the command.
-    const [source, before] = await Promise.all([look(from), look(to)]);
+    const [intact, before] = await Promise.all([look(from), look(to)]);
     if (damaged === "source" || damaged === "target") await this.#damage(chunks);
+    const source = damaged === "source" && this.#command.sharesBytes ? await look(from) : intact;
     const lookForLeaks = async () => {
       await to.store.settle();
       const after = await look(to, source.versions);
-      if (consent !== "--allow-exposure") this.faults.push(...leaks({ source, before, after }));
+      if (!["--allow-exposure", "--skip-denied"].includes(consent))
+        this.faults.push(...leaks({ source, before, after }));
+      if (damaged !== "target") this.faults.push(...harms({ source, before, after }, { isUnchanged }));
       return after;
     };
 
@@ -84,10 +99,12 @@ export class Play implements AsyncDisposable {
       await lookForLeaks();
     }
     const code = (await this.#execute(line)) || backupCode;
+    // A bucket whose policy the import could not read stays closed until an operator opens it.
+    if (consent === "--skip-denied") await to.store.cleaning.deleteBucketPolicy({ Bucket: to.name });
     const after = await lookForLeaks();
 
     this.events.add(code === 0 ? "whole" : "not whole");
-    if (code === 0) this.faults.push(...differences(source, after, this.#asked));
+    if (code === 0 && !isUnchanged) this.faults.push(...differences(source, after, this.#asked));
     if (isFirst && this.#mustSucceed(source)) {
       this.events.add("had to succeed");
       if (code !== 0) this.faults.push(needlessFailure);
@@ -114,7 +131,14 @@ export class Play implements AsyncDisposable {
   #mustSucceed(source: View): boolean {
     const { key, target, lacksSecretsKey, source: plan } = this.#case;
     const { from, to } = this.#route;
-    if (key || target || this.events.has("damaged") || plan.denial?.in.endsWith("all but the admin")) return false;
+    if (
+      to.store.isBasic ||
+      key ||
+      target ||
+      this.events.has("damaged") ||
+      plan.denial?.in.endsWith("all but the admin")
+    )
+      return false;
     if (this.#command.backup && from.store.encryptsDisks && !to.store.encryptsDisks) return false;
     const isEncrypted =
       from.store.encryptsDisks ||

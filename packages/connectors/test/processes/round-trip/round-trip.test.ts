@@ -3,6 +3,7 @@
  *
  * - Exit code 0 means that the target has all that the command was asked to copy.
  * - Whatever the exit code, no caller reads at the target what the source keeps from it.
+ * - Whatever the exit code, the target is no worse than it was.
  * - With a full key and an empty target, the exit code is 0.
  *
  * CONTRIBUTING.md says how to play fresh seeds.
@@ -16,7 +17,7 @@ import * as fc from "fast-check";
 import { type Case, casesFor, ordinaryCase } from "./cases.js";
 import { type Command, commands } from "./commands.js";
 import { needlessFailure, Play } from "./play.js";
-import { startStores, type Stores } from "./stores.js";
+import { basicStores, startStores, type Stores } from "./stores.js";
 
 const casesPerSeed = 3;
 /** On a busy machine, a command may run into one of its time limits. A real refusal happens each time. */
@@ -27,7 +28,7 @@ const soakMs = Number(process.env["QUORUMFS_TEST_MINUTES"] ?? 5) * 60_000;
 const shrinkingMsMax = 30 * 60_000;
 const emptyFile = { kind: "put", path: "a", size: "empty" };
 
-describeWith("minio")("a copy that reports success is whole, and no copy leaks", () => {
+describeWith("minio", ...basicStores)("a copy that reports success is whole, and no copy leaks or does harm", () => {
   const stack = new AsyncDisposableStack();
   let shared: { stores: Stores; home: string };
 
@@ -82,6 +83,49 @@ describeWith("minio")("a copy that reports success is whole, and no copy leaks",
       shrinkingMsMax,
     );
   });
+
+  const taggedFiles = {
+    bucket: { settings: [] },
+    writes: [
+      { kind: "put", path: "a", size: "large", hasMetadata: true, isPublic: true, tags: { team: "x" } },
+      { kind: "put", path: "secret/b.txt" },
+    ],
+  };
+
+  test.each(basicStores.flatMap((to) => ["replicate to S3", "mc mirror"].map((name) => [name, to])))(
+    "%s gives %s the content of files with tags",
+    async (name, to) => {
+      const given = { stores: ["plain", to], source: taggedFiles, laterWrites: [], isWithdrawn: true };
+      const consent = to === "weed" ? undefined : "--allow-loss=tags";
+      expect(await check(commands[name], { ...given, flags: commands[name].flags, consent })).toContain("whole");
+    },
+  );
+
+  test.each([
+    ["sync", "plain", []],
+    ["mc mirror", "minio", ["--overwrite"]],
+    ["replicate to S3", "minio", ["--verify"]],
+    ["replicate to a cluster", "named keys", ["--verify"]],
+  ])("%s leaves the files alone that the target's owner has withdrawn", async (name, to, flags) => {
+    const given = { stores: ["plain", to], source: taggedFiles, isWithdrawn: true, flags };
+    expect(await check(commands[name], given)).toContain("withdrawn");
+  });
+
+  test.each(["minio", "named keys"])(
+    "import needs one flag for a key of %s that may only list and read",
+    async (from) => {
+      const writes = [...taggedFiles.writes, ...taggedFiles.writes];
+      const source = { bucket: { versioning: "on", settings: ["tags"] }, writes };
+      const command = { ...commands.import, asked: () => ["metadata"] };
+      const given = { stores: [from, "plain"], source, key: { lacks: [], onlyReads: true }, flags: [] };
+      {
+        await using refused = new Play(command, given, shared);
+        await refused.run();
+        expect(refused.transcript).toMatch(/lacks s3:GetBucketVersioning; --skip-denied[^]*exit code 9/);
+      }
+      expect(await check(command, { ...given, consent: "--skip-denied" })).toEqual(["whole"]);
+    },
+  );
 
   test("a restore opens nothing to a reader whose policy at the target lacks the saved Deny", async () => {
     const writes = [

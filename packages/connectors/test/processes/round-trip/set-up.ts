@@ -74,6 +74,8 @@ export async function setUp(command: Command, { source, target, key }: Case, { f
   if (!isOneStore && isPrepared) await to.store.addReader([mayRead, ...atTarget]);
   for (const store of new Set([from.store, to.store])) {
     const isNoOperator = key?.isNoOperator && !(command.needsOperator && store === to.store);
-    await store.setCopier(copierPolicy({ ...key, isNoOperator }, store.name), { isOperator: !isNoOperator });
+    const reads = { ...allowAll, Action: ["s3:GetObject", "s3:ListBucket", "s3:ListAllMyBuckets"] };
+    if (key?.onlyReads && store === from.store) await store.setCopier([reads], { isOperator: false });
+    else await store.setCopier(copierPolicy({ ...key, isNoOperator }, store.name), { isOperator: !isNoOperator });
   }
 }

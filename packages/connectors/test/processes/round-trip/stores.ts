@@ -1,4 +1,4 @@
-/** The stores that all cases share: three of our servers with TLS, and a MinIO. Each case leaves them empty. */
+/** The stores that all cases share: three of our servers with TLS, a MinIO, and the basic ones. Each case leaves them empty. */
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,8 +8,11 @@ import { patienceMs, startCluster, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
 import { addPolicy, addUser, awsCredentials, startOtherStore } from "@quorumfs/test-support/s3";
 
-export type StoreName = "plain" | "named keys" | "encrypted disks" | "minio";
-export type Store = Awaited<ReturnType<typeof startOurs | typeof startMinio>>;
+/** Only targets. The cases give them no users, settings or versions. */
+export const basicStores = ["rclone@serve", "garage", "weed"] as const;
+
+export type StoreName = "plain" | "named keys" | "encrypted disks" | "minio" | (typeof basicStores)[number];
+export type Store = Awaited<ReturnType<typeof startOurs | typeof startMinio | typeof startBasic>>;
 export type Stores = Record<StoreName, Store>;
 
 const pairOf = (name: string) => ({ accessKey: name, secretKey: `${name}-password` });
@@ -51,7 +54,8 @@ export async function startStores(home: string, stack: AsyncDisposableStack): Pr
     await startOurs("encrypted disks", withDisks, stack),
     await startMinio(namedKey, stack),
   ];
-  for (const { endpoint, copier } of stores.filter((store) => store.name !== "minio")) {
+  for (const name of basicStores) stores.push(await startBasic(name, stack));
+  for (const { endpoint, copier } of stores.filter((store) => store.endpoint)) {
     const key = { QUORUMFS_ACCESS_KEY: copier.accessKey, QUORUMFS_SECRET_KEY: copier.secretKey };
     const { code, stderr } = await runAsUser(home, ["login", endpoint], key);
     if (code !== 0) throw new Error(stderr);
@@ -138,7 +142,26 @@ async function startMinio(namedKey: string, stack: AsyncDisposableStack) {
   };
 }
 
+async function startBasic(name: StoreName, stack: AsyncDisposableStack) {
+  const { url, s3: client, environment } = stack.use(await startOtherStore(name));
+  const copier = { accessKey: environment.AWS_ACCESS_KEY_ID, secretKey: environment.AWS_SECRET_ACCESS_KEY };
+  const { region, forcePathStyle, requestChecksumCalculation } = client.config;
+  const config = { endpoint: url, region, forcePathStyle, requestChecksumCalculation, maxAttempts: 5 };
+  const s3 = stack.adopt(new S3({ ...config, credentials: awsCredentials(copier) }), (one) => one.destroy());
+  const nothing = async () => undefined;
+  return {
+    ...{ name, url, s3, copier, isBasic: true, hasTags: name === "weed", callers: {}, encryptions: [] },
+    ...{ setCopier: nothing, addReader: nothing, settle: nothing },
+  };
+}
+
 export async function empty(store: Store): Promise<void> {
+  // No command looks beyond its own bucket there, but SeaweedFS has room for only a few.
+  if (store.name === "weed") {
+    for (const { Name: Bucket } of (await store.s3.listBuckets()).Buckets ?? [])
+      await store.s3.deleteBucket({ Bucket });
+  }
+  if (store.isBasic) return;
   // On a busy machine, a request may time out.
   await waitUntil(`${store.name} has no buckets`, () => removeBuckets(store).then(() => true));
   await store.removeUsers();
