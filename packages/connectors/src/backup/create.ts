@@ -15,6 +15,7 @@ import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
 import { isoTime } from "./adapters/host.js";
+import { saveAppliedFiles } from "./applied-files.js";
 import { Copier } from "./copier.js";
 import {
   type BucketSettings,
@@ -93,6 +94,9 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     judgement.lose({ part: "content", subject: "other buckets", message });
   }
   const access = secrets && (await saveKeys(run, cluster, { secrets, judgement }).catch(addPermissionAdvice));
+  const applied = await saveAppliedFiles(run, cluster, ({ kind, name }) =>
+    kind === "bucket" ? names.includes(name) : access !== undefined,
+  );
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
     await refuseOwnBucket(run, cluster, { names, lock });
@@ -164,6 +168,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       selection,
       unreadable,
       ...access?.saved,
+      ...applied,
       buckets,
     };
     await lock.renew();

@@ -7,6 +7,7 @@
  * appear only inside pages, so the destination's limits on names do not apply to them.
  */
 import type {
+  AppliedFile,
   BucketInfo,
   BucketSettings as SettingsDocuments,
   ExportedAccessKey,
@@ -122,6 +123,8 @@ export interface Snapshot {
   /** Saved with the keys. Each is absent if there are none. */
   readonly policies?: readonly NamedPolicy[];
   readonly groups?: readonly GroupInfo[];
+  /** The files of `quorumfs apply` that declare the saved grants. Absent if there are none. */
+  readonly appliedFiles?: readonly Pick<AppliedFile, "name" | "grants">[];
   readonly buckets: readonly SavedBucket[];
 }
 

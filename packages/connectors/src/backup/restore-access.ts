@@ -13,6 +13,7 @@ import {
   newKeyPair,
   parseAccessRule,
 } from "@quorumfs/core";
+import { restoreAppliedFiles } from "./applied-files.js";
 import type { Snapshot } from "./format.js";
 import { denialsOf } from "./restore-policy.js";
 import type { BackupRun } from "./run.js";
@@ -21,6 +22,8 @@ interface SavedAccess {
   readonly snapshot: Snapshot;
   /** Decrypted. */
   readonly keys: readonly ExportedAccessKey[];
+  /** A full restore into another cluster, which may continue an interrupted one. */
+  readonly isRebuild: boolean;
   readonly dryRun: boolean;
   readonly judgement: CopyJudgement;
 }
@@ -33,7 +36,17 @@ export async function restoreAccess(
 ): Promise<Record<"policies" | "groups" | "keys", string[]>> {
   const { different, ...created } = await restoreDocuments(run, cluster, saved);
   const keys = await withoutStalePublicRules(run, cluster, saved);
-  return { ...created, keys: await restoreKeys(run, cluster, { ...saved, keys }, different) };
+  const { restoredNames, presentNames } = await restoreKeys(run, cluster, { ...saved, keys }, different);
+  const nameOf = ({ kind, name }: Record<"kind" | "name", string>) => {
+    if (kind === "bucket" || different.has(`${kind} ${name}`)) return undefined;
+    // A file also goes on declaring a key that somebody had deleted by hand.
+    const isSavedKey = (kind === "key" || kind === "role") && keys.some((key) => key.name === name);
+    const here = isSavedKey ? presentNames.get(name) : name;
+    const createdNames = kind === "group" ? created.groups : kind === "policy" ? created.policies : restoredNames;
+    return here !== undefined && (saved.isRebuild || createdNames.includes(here)) ? here : undefined;
+  };
+  if (!saved.dryRun) await restoreAppliedFiles(run, cluster, { ...saved, nameOf });
+  return { ...created, keys: restoredNames };
 }
 
 /** A rule of `anonymous` for a bucket that the backup lacks would open whichever bucket has that name, or gets it. */
@@ -92,7 +105,7 @@ async function restoreKeys(
   cluster: QuorumFs,
   { snapshot, keys, dryRun, judgement }: SavedAccess,
   different: ReadonlySet<string>,
-): Promise<string[]> {
+): Promise<{ restoredNames: string[]; presentNames: ReadonlyMap<string, string> }> {
   const existingKeys = await cluster.keys.list(call);
   const byName = new Map(existingKeys.map((key) => [key.name, key]));
   const nameById = new Map(existingKeys.flatMap(({ name, pairs }) => pairs.map(({ accessKey }) => [accessKey, name])));
@@ -169,7 +182,7 @@ async function restoreKeys(
     }
     restoredNames.push(name);
   }
-  return restoredNames;
+  return { restoredNames, presentNames };
 }
 
 function hasSameRights(present: AccessKeyInfo, saved: ExportedAccessKey): boolean {

@@ -8,6 +8,7 @@ import { comparePaths, type CopyJudgement, type KeyVersion, keyVersionText } fro
 import { judgeRoom, type PlannedBytes } from "../room.js";
 import { unlessDenied, unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
+import { restoreAppliedFiles } from "./applied-files.js";
 import { chooseSnapshot } from "./choose-snapshot.js";
 import { liveNotes, type Page, totalOf } from "./format.js";
 import { notFoundError, Repository } from "./repository.js";
@@ -16,6 +17,7 @@ import { restoreAccess } from "./restore-access.js";
 import { closureFor } from "./restore-exposure.js";
 import { restoreFiles } from "./restore-files.js";
 import { RestoredKeys } from "./restore-keys.js";
+import { isInterimPolicy } from "./restore-policy.js";
 import { SettingsRestorer } from "./restore-settings.js";
 import { type BackupRun, countSkipped } from "./run.js";
 
@@ -49,7 +51,7 @@ export async function restoreSnapshot(
   if (options.keys && !snapshot.keys) throw notFoundError(`snapshot ${id} has no access keys`);
   const hasKeys = snapshot.keys !== undefined && (options.keys ?? isRebuild);
   if (snapshot.keys && hasKeys) {
-    const access = { snapshot, keys: openKeys(snapshot.keys, options.secretsKey), dryRun, judgement };
+    const access = { snapshot, keys: openKeys(snapshot.keys, options.secretsKey), isRebuild, dryRun, judgement };
     Object.assign(result, await restoreAccess(run, cluster, access).catch(addPermissionAdvice));
   } else if (snapshot.keys && !part && options.keys === undefined) {
     reporter.note("the snapshot is of this cluster, so deleted access keys come back only with --keys");
@@ -80,6 +82,13 @@ export async function restoreSnapshot(
     }
     const settings = new SettingsRestorer(restoration, status);
     const target = await settings.prepare(closure);
+    // A copy under another name gets no grants.
+    if (!dryRun && bucket === saved.name && (isRebuild || !before || isInterimPolicy(settingsBefore?.policy))) {
+      await restoreAppliedFiles(run, cluster, {
+        ...{ snapshot, judgement },
+        nameOf: ({ kind, name }) => (kind === "bucket" && name === bucket ? name : undefined),
+      });
+    }
     const bytesBefore = result.bytes;
     await restoreFiles(restoration, { repository, namedKeys, target });
     planned.push({
