@@ -56,14 +56,17 @@ test("the audit log of a node that has left is listed, and passes its check", as
 });
 
 test("a file with a name ends the access that it had granted, and none that the other file had", async () => {
-  writeFileSync(join(directory, "moved.yaml"), 'name: shop\nkeys: [{ name: till, allow: ["read:files"] }]\n');
+  writeFileSync(
+    join(directory, "moved.yaml"),
+    'name: shop\nbuckets: []\nkeys: [{ name: till, allow: ["read:files"] }]\n',
+  );
   await run("apply moved.yaml");
   const { access, keys } = cluster.client;
   const isPublic = async (bucket: string) =>
     (await access.check({ who: "anonymous", action: "GetObject", resource: `${bucket}/a` })).allowed;
   expect([await isPublic("shop"), await isPublic("blog")]).toEqual([false, true]);
-  const names = (await keys.list()).map(({ name }) => name);
-  expect(["till", "clerk", "author"].filter((name) => names.includes(name))).toEqual(["till", "author"]);
+  const enabled = Object.fromEntries((await keys.list()).map((key) => [key.name, key.enabled]));
+  expect(enabled).toMatchObject({ till: true, clerk: false, author: true });
 });
 
 testOnLinux("a drive that was noted is missed", () => {

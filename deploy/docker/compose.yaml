@@ -49,7 +49,7 @@ services:
         [ -s /data/secret ] || quorumfs secret > /data/secret
         # Prometheus runs as another user. No other container has this volume.
         chmod 644 /data/secret /data/authority.pem
-        echo 'keys: [{ name: compose-prometheus, allow: ["observe:*"], secretKey: { file: /data/secret } }]' | quorumfs apply -
+        echo '{ name: compose, keys: [{ name: compose-prometheus, allow: ["observe:*"], secretKey: { file: /data/secret } }] }' | quorumfs apply -
     volumes:
       - data:/var/lib/quorumfs:ro
       - prometheus-key:/data

@@ -31,7 +31,7 @@ persistence:
 #   - { name: uploads, versioning: "on" }
 buckets: []
 notificationTargets: []
-# A key that you remove from here is deleted. Each key gets a Secret, FULLNAME-key-NAME, unless it names one of yours:
+# A key that you remove from here is disabled. Each key gets a Secret, FULLNAME-key-NAME, unless it names one of yours:
 #   - { name: app, allow: ["all:uploads"] }
 #   - { name: ci, allow: ["read:uploads"], existingSecret: ci, accessKeyKey: user, secretKeyKey: password }
 keys: []
@@ -41,7 +41,7 @@ apply:
   prune: false
   # false: an ordinary Job, for a parent chart whose pods get ready only once the buckets exist.
   hook: true
-  # An account that may get and patch the ConfigMaps FULLNAME-authority and FULLNAME-grants. Default: the chart makes one.
+  # An account that may get and patch the ConfigMap FULLNAME-authority. Default: the chart makes one.
   serviceAccountName: ""
 
 # Before an upgrade or a rollback, wait this long for pods that are down, and then fail instead of stopping another one.

@@ -72,7 +72,8 @@ describeWith("helm")("the Helm chart", () => {
   test("quorumfs apply accepts the Job's file, and a Secret is generated only for keys that name none", async () => {
     const objects = renderChart(everything);
     const environment = environmentOf(containerOf(objects, "Job"));
-    const { buckets, keys } = await readDeclaration(environment.DECLARED, { environment, file: "-" });
+    const file = JSON.stringify({ ...JSON.parse(environment.DECLARED), name: "values" });
+    const { buckets, keys } = await readDeclaration(file, { environment, file: "-" });
     expect(buckets.items).toMatchObject([{ settings: { versioning: "enabled", quotaBytes: 5_000_000_000 } }]);
     expect(keys.items.map(({ pair }) => pair?.secretKey)).toEqual([
       "quorumfs-key-app.AWS_SECRET_ACCESS_KEY",
@@ -139,7 +140,7 @@ describeWith("helm")("the Helm chart", () => {
       };
       await promisify(execFile)(process.execPath, ["-e", SCRIPT], { env });
     };
-    const keyNames = async () => (await admin.keys.list()).map(({ name }) => name).sort();
+    const keyNames = async () => (await admin.keys.list()).flatMap(({ name, enabled }) => (enabled ? name : []));
     const settingsOfSite = async () => (await admin.buckets.settings("site")).settings;
     await cluster.keyFor("by-hand", "read:files");
 
@@ -153,6 +154,9 @@ describeWith("helm")("the Helm chart", () => {
     await upgrade({ metrics: { serviceMonitor: true }, apply: { prune: true } });
     expect(await keyNames()).toEqual(["admin", "by-hand", "helm-prometheus"]);
     expect((await settingsOfSite()).policy).toBeUndefined();
+
+    await upgrade({ keys: [everything.keys[0]] });
+    expect(await keyNames()).toEqual(["admin", "app", "by-hand"]);
   }, 120_000);
 
   test("every generated Secret outlives the release", () => {

@@ -67,6 +67,7 @@ export {
   checkKeyName,
   checkKeyPair,
   isKeyName,
+  isAccessKeyOfClusterSecret,
   isOfClusterSecret,
   isSessionRevocation,
   isStandIn,
@@ -169,7 +170,13 @@ export {
   supportingActions,
   withoutPublicFolder,
 } from "./access/public-folders.js";
-export { storedAllow, withWrittenAllow, writtenAccessRules, writtenAllow } from "./access/written-rules.js";
+export {
+  storedAllow,
+  storedRules,
+  withWrittenAllow,
+  writtenAccessRules,
+  writtenAllow,
+} from "./access/written-rules.js";
 export { authorityEnding } from "./access/authority-ending.js";
 export {
   certificateLeewayMs,

@@ -1,7 +1,4 @@
 // Makes the cluster match the values, and publishes the certificate of its authority.
-//
-// A ConfigMap remembers the keys and the openings of buckets that came from the values, and those that have left them
-// end here. Unlike the record of `quorumfs apply`, it also knows those of 0.8.0, and of a cluster that was restored.
 const { execFileSync } = process.getBuiltinModule("node:child_process");
 const { readFileSync } = process.getBuiltinModule("node:fs");
 
@@ -9,12 +6,11 @@ const { CONFIG_MAPS, TOKEN_FILE, DECLARED, PRUNE, UNPRUNED } = process.env;
 
 const run = (args, input) => execFileSync("quorumfs", args, { input, stdio: ["pipe", "inherit", "inherit"] });
 const ask = (...args) => execFileSync("quorumfs", args, { encoding: "utf8" });
-const namesOf = (kind) => JSON.parse(ask(kind, "list", "--output=json")).map(({ name }) => name);
 
-/** Returns the data of the release's ConfigMap with this suffix, after merging `data` into it if that is given. */
-async function configMap(suffix, data) {
-  const response = await fetch(CONFIG_MAPS + suffix, {
-    ...(data && { method: "PATCH", body: JSON.stringify({ data }) }),
+async function publishAuthority() {
+  const response = await fetch(`${CONFIG_MAPS}-authority`, {
+    method: "PATCH",
+    body: JSON.stringify({ data: { "ca.crt": ask("cert", "authority", "-") } }),
     headers: {
       Authorization: `Bearer ${readFileSync(TOKEN_FILE, "utf8")}`,
       "Content-Type": "application/merge-patch+json",
@@ -22,36 +18,18 @@ async function configMap(suffix, data) {
     signal: AbortSignal.timeout(30_000),
   });
   if (!response.ok) throw new Error(`Kubernetes answers ${response.status}: ${await response.text()}`);
-  return (await response.json()).data ?? {};
-}
-
-/** Lines such as `key app` and `public site`. */
-function grantsOf({ keys = [], buckets = [] }) {
-  const openings = (bucket) => ["public", "acl", "policy"].filter((field) => (bucket[field] ?? "none") !== "none");
-  return [
-    ...keys.map(({ name }) => `key ${name}`),
-    ...buckets.flatMap((bucket) => openings(bucket).map((field) => `${field} ${bucket.name}`)),
-  ];
 }
 
 async function apply() {
-  await configMap("-authority", { "ca.crt": ask("cert", "authority", "-") });
-
-  const grants = [DECLARED, UNPRUNED].flatMap((file) => grantsOf(JSON.parse(file)));
-  const earlier = (await configMap("-grants")).grants?.split("\n") ?? [];
-  const [keys, buckets] = [namesOf("key"), namesOf("bucket")];
-  for (const [kind, name] of earlier.filter((one) => !grants.includes(one)).map((one) => one.split(" "))) {
-    if (kind === "key" && keys.includes(name)) run(["key", "delete", name]);
-    if (kind !== "key" && buckets.includes(name)) run(["bucket", "set", name, "--public=none"]);
-  }
-
-  // Remembered first, since `apply` may fail halfway. A key that was made by hand counts only once it has succeeded.
-  const isMadeByHand = (grant) => !earlier.includes(grant) && keys.some((name) => grant === `key ${name}`);
-  await configMap("-grants", { grants: grants.filter((grant) => !isMadeByHand(grant)).join("\n") });
-  const named = (name, file) => JSON.stringify({ ...JSON.parse(file), name }, null, 2);
-  run(["apply", "-", `--prune=${PRUNE}`], named("Helm's values", DECLARED));
-  run(["apply", "-"], named("Helm's monitoring", UNPRUNED));
-  await configMap("-grants", { grants: grants.join("\n") });
+  await publishAuthority();
+  const applyFile = (file, ...flags) => run(["apply", "-", ...flags], JSON.stringify(file, null, 2));
+  const values = { ...JSON.parse(DECLARED), name: "Helm's values" };
+  // An empty list must end the access that it had, but prune nothing. So it gets a run of its own.
+  const lacksList = !values.buckets || !values.keys;
+  const isPruning = PRUNE === "true";
+  if (!isPruning || lacksList) applyFile({ buckets: [], keys: [], ...values });
+  if (isPruning) applyFile(values, "--prune");
+  applyFile({ keys: [], ...JSON.parse(UNPRUNED), name: "Helm's monitoring" });
 }
 
 // A failed command prints its own error, and its exit code tells Kubernetes whether another attempt can help.

@@ -1,15 +1,13 @@
 {{- $name := include "quorumfs.name" . }}
-{{- /* The Job that applies the values fills these: see apply.js. */}}
-{{- range list "-authority" "-grants" }}
+{{- /* The Job that applies the values fills this: see apply.js. */}}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "quorumfs.metadata" (list $ .) | nindent 2 }}
+  {{- include "quorumfs.metadata" (list . "-authority") | nindent 2 }}
   annotations:
-    # They describe the volumes, which outlive the release.
+    # It describes the volumes, which outlive the release.
     helm.sh/resource-policy: keep
-{{- end }}
 {{- if not .Values.apply.serviceAccountName }}
 ---
 apiVersion: v1
@@ -24,7 +22,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ $name }}-authority, {{ $name }}-grants]
+    resourceNames: [{{ $name }}-authority]
     verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,9 +1,8 @@
-import { ignore, noop } from "@quorumfs/core";
+import { ignore } from "@quorumfs/core";
 import { readText } from "../adapters/read-text.js";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 import { noteLastingAccounts, noteUnconfirmed } from "../output/access-change.js";
-import type { Kept } from "../declare/endings.js";
 import type { Step } from "../declare/step.js";
 
 /** Loaded on demand, so that other commands do not wait for the YAML library. */
@@ -18,8 +17,9 @@ export const apply = command({
   shape: "FILE",
   describe: "Create and change buckets, keys, groups, policies and roles so that they match a YAML or JSON file",
   details:
-    "Access that the file has given earlier ends once it leaves the file. All else that it does not name stays as it is,\n" +
-    "and applying it again changes nothing. - reads standard input.\n\n" +
+    "A file that grants access needs a name, which no other file has. Access ends when it leaves the last file that\n" +
+    "declares it: a key is then disabled. All else stays as it is. - reads standard input.\n\n" +
+    "name: shop\n" +
     "buckets:\n" +
     "- {name: app, versioning: on, quota: 500GiB}\n" +
     "keys:\n" +
@@ -29,7 +29,7 @@ export const apply = command({
     prune: {
       type: "boolean",
       default: false,
-      describe: "Also delete the keys, groups, policies, roles, empty buckets and settings that the file does not name",
+      describe: "Also delete the keys, groups, policies, roles, empty buckets and settings that no file declares",
     },
   },
   examples: [
@@ -37,7 +37,7 @@ export const apply = command({
     ["$0 apply buckets.yaml", "Make these changes"],
   ],
   async run({ operands: [file = ""], values: { "dry-run": dryRun, prune } }, context) {
-    const [{ plan }, { readDeclaration }, { openRecord }] = await Promise.all([
+    const [{ plan }, { readDeclaration }, { readClaims, recordEnd, recordStart }] = await Promise.all([
       loadDeclarationModule(),
       import("../declare/sections.js"),
       import("../declare/file-record.js"),
@@ -47,24 +47,10 @@ export const apply = command({
       file,
     });
     const cluster = { fs: await context.cluster(), options: operationOptions(context) };
-    const record = await openRecord(cluster, declaration, file);
-    if (!record)
-      context.printer.note("quorumfs: access that has left the file stays until the SuperNodes are upgraded");
-    if (record?.doubt) context.printer.note(`quorumfs: ${record.doubt}`);
-    const kept: Kept[] = [];
-    const steps = await plan(declaration, {
-      ...cluster,
-      prune,
-      earlier: record?.earlier,
-      onKept: (one) => kept.push(one),
-    });
-    for (const { kind, name, reason } of kept)
-      context.printer.note(`quorumfs: ${kind} ${name} has left the file, but keeps its access: ${reason}`);
-    const done: Step[] = [];
-    const save = async () => {
-      const open = [...steps.slice(done.length), ...kept.filter(({ isOwed }) => isOwed)];
-      if (!dryRun) await record?.save({ done, open });
-    };
+    const claims = await readClaims(cluster, declaration.name);
+    const note = (text: string) => context.printer.note(`quorumfs: ${text}`);
+    const { steps, ending } = await plan(declaration, { ...cluster, prune, claims, note });
+    if (!dryRun && steps.length > 0) await recordStart(cluster, declaration, { claims, ending });
     const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
     try {
       for (const step of steps) {
@@ -72,17 +58,14 @@ export const apply = command({
         const pair = dryRun
           ? undefined
           : await step.run().catch((thrown: unknown) => Promise.reject(entry.withLocation(thrown)));
-        done.push(step);
         await rows.add({ action, kind, name, fields, ...(pair ?? {}) });
       }
-    } catch (thrown) {
-      await save().catch(noop);
-      throw thrown;
     } finally {
       await rows.end();
     }
     // A caller that may only look can still check that the cluster matches.
-    await (steps.length === 0 ? save().catch(ignore("permission_denied")) : save());
+    const recorded = dryRun ? undefined : recordEnd(cluster, declaration);
+    await (steps.length === 0 ? recorded?.catch(ignore("permission_denied")) : recorded);
     const changesRights = steps.some(({ action, kind }) => action !== "create" && accessKinds.includes(kind));
     const withNewSecret = steps.filter(({ action, fields }) => action === "change" && fields?.includes("secretKey"));
     if (!dryRun)

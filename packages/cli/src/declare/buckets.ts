@@ -23,16 +23,17 @@ import {
   type SettingKindIn,
   settingKindsIn,
   storedSettings,
-  withPublicAccess,
   writtenSettings,
 } from "@quorumfs/core";
-import { protectionOf, publicActions, versioningText } from "../options/bucket-options.js";
+import { protectionOf, type publicActions, versioningText } from "../options/bucket-options.js";
 import { withDefaultScheme } from "../options/store-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
 import { parseJsonText } from "./documents.js";
+import { type Planning, reportLeftovers } from "./endings.js";
 import type { Entry } from "./entry.js";
-import { type Given, withoutGiven } from "./given.js";
-import type { PlanContext, Step } from "./step.js";
+import { sharesOf } from "./file-record.js";
+import { mergedAccess } from "./given.js";
+import type { Step } from "./step.js";
 
 /** Settings that are declared in the same form that the SDK takes. */
 const documentSettings = settingKindsIn("requests", "rules");
@@ -67,12 +68,12 @@ export interface DeclaredBucket {
   /** The `public` field: what everybody may do. */
   readonly access: keyof typeof publicActions | undefined;
   readonly settings: BucketSettingsChange;
-  /** The access that an earlier run of the file has given. It ends, unless the fields above give it again. */
-  readonly given?: Given | undefined;
 }
 
-export function opensBucket({ access, settings: { acl, policy } }: DeclaredBucket): boolean {
-  return access === "read" || access === "list" || Boolean(acl ?? policy);
+/** Stands for a bucket that has left the file. */
+export function untouchedBucket(entry: Entry, name: string): DeclaredBucket {
+  const unset = { store: undefined, audit: undefined, feedKeepMs: undefined, access: undefined };
+  return { entry, name, fields: {}, creation: {}, settings: {}, ...unset };
 }
 
 /** @throws QuorumError `invalid_argument` */
@@ -113,8 +114,8 @@ function readDocument(entry: Entry, { kind, name }: Record<"kind" | "name", stri
   const check = (part: Entry, value: unknown) =>
     part.check(() => checkSettingsChange(storedSettings(checkSettingsChange({ [kind]: value }, name)), name));
   const { value } = entry;
-  const isEmpty = typeof value === "object" && Object.keys(value ?? {}).length === 0;
-  if (value === "none" || isEmpty) return { [kind]: null };
+  const emptyValue = kind === "tags" ? {} : ["cors", "lifecycle", "notifications"].includes(kind) ? [] : "none";
+  if (value === "none" || isDeepStrictEqual(value, emptyValue)) return { [kind]: null };
   if (kind === "policy" && entry.isMap) return check(entry, JSON.stringify(value));
   // Check each rule alone first, to name the line of the one that is wrong.
   if (Array.isArray(value)) for (const rule of entry.items()) check(rule, [rule.value]);
@@ -125,7 +126,7 @@ function readDocument(entry: Entry, { kind, name }: Record<"kind" | "name", stri
 export async function planBucket(
   declared: DeclaredBucket,
   bucket: BucketInfo | undefined,
-  { fs, options, prune }: PlanContext,
+  { fs, options, prune, claims, note }: Planning,
 ): Promise<Step[]> {
   const { entry, fields, name, creation, audit, feedKeepMs } = declared;
   for (const field of fixedSettings) {
@@ -139,7 +140,10 @@ export async function planBucket(
   const { settings: before, revision } = bucket
     ? await fs.buckets.settings(name, options)
     : { settings: {}, revision: undefined };
-  const change = settingsChange(declared, before, prune);
+  const shares = sharesOf(claims, "bucket", name);
+  const { settings: opening, ...leftovers } = mergedAccess(declared, before, shares, prune);
+  reportLeftovers(declared, { ...leftovers, ...shares, note });
+  const change = settingsChange({ ...declared, settings: { ...declared.settings, ...opening } }, before, prune);
   // Fails now if the SuperNode is going to refuse the change.
   changeSettings(before, change, name);
   if (bucket && change.leadingSlash) {
@@ -184,7 +188,7 @@ function protectionIn({ versioning, objectLock, quotaBytes }: BucketSettingsChan
  * @param prune also remove the quota and the {@link documentSettings}, unless they are declared
  */
 function settingsChange(
-  { name, settings, access, given }: DeclaredBucket,
+  { settings, access }: DeclaredBucket,
   before: BucketSettings,
   prune: boolean,
 ): BucketSettingsChange {
@@ -193,24 +197,13 @@ function settingsChange(
   const prunedSettings: BucketSettingsChange = Object.fromEntries(
     prune ? [...prunable, "quotaBytes"].map((kind) => [kind, null]) : [],
   );
-  const desiredSettings = {
-    ...before,
-    ...(given && withoutGiven(before, name, given)),
-    ...prunedSettings,
-    ...settings,
-  };
-  if (access !== undefined) {
-    // Acts like `bucket set --public`, but an `acl` or `publicAccessBlock` in the file takes precedence.
-    const publicAccess = { bucket: name, actions: publicActions[access], prefixes: [""] };
-    desiredSettings.policy = withPublicAccess(desiredSettings.policy ?? undefined, publicAccess) ?? null;
-    desiredSettings.acl = settings.acl ?? null;
-    // Single files may have public ACLs, so `none` also makes the bucket ignore those.
-    if (access === "none" && settings.publicAccessBlock === undefined) {
-      desiredSettings.publicAccessBlock = {
-        ...(desiredSettings.publicAccessBlock ?? publicAccessBlock(false)),
-        ignorePublicAcls: true,
-      };
-    }
+  const desiredSettings = { ...before, ...prunedSettings, ...settings };
+  // Single files may have public ACLs, so `none` also makes the bucket ignore those.
+  if (access === "none" && settings.publicAccessBlock === undefined) {
+    desiredSettings.publicAccessBlock = {
+      ...(desiredSettings.publicAccessBlock ?? publicAccessBlock(false)),
+      ignorePublicAcls: true,
+    };
   }
   const current = new Map<string, unknown>(Object.entries(before));
   const normalized = (kind: string, value: unknown): unknown =>
@@ -226,7 +219,7 @@ function settingsChange(
 export function declaredBucket(bucket: BucketInfo, stored: BucketSettings, defaultScheme: string | undefined): object {
   const settings = writtenSettings(stored);
   const { name, replicas, readQuorum, writeQuorum, durability, audit, feedKeepMs, store } = bucket;
-  const { objectLock, quotaBytes, policy } = settings;
+  const { objectLock, quotaBytes, policy, lifecycle } = settings;
   const isDefault = readQuorum === Math.floor(replicas / 2) + 1 && readQuorum + writeQuorum === replicas + 1;
   const { mode, days, years } = objectLock?.defaultRetention ?? {};
   return {
@@ -245,5 +238,7 @@ export function declaredBucket(bucket: BucketInfo, stored: BucketSettings, defau
       documentSettings.flatMap((kind) => (settings[kind] === undefined ? [] : [[kind, settings[kind]]])),
     ),
     ...(policy !== undefined && { policy: parseJsonText(policy) }),
+    // A blank prefix would be refused as a mistake.
+    ...(lifecycle && { lifecycle: lifecycle.map((rule) => (rule.prefix === "" ? { ...rule, prefix: "*" } : rule)) }),
   };
 }

@@ -4,46 +4,45 @@
  */
 import { anonymousName, isInternalBucket, QuorumError, withWrittenAllow } from "@quorumfs/core";
 import { yamlText } from "../output/yaml-text.js";
-import { declaredBucket, planBucket } from "./buckets.js";
-import { parseJsonText, planGroup, planPolicy, resultingGroup } from "./documents.js";
-import { type Kept, planEndings } from "./endings.js";
-import { declaredKey, isInternalKey, planAnonymousRules, planKey, resultingGrants, sitePolicies } from "./keys.js";
-import { checkReferences, type CurrentAccess, mightOperate, withoutOtherSites } from "./references.js";
+import { declaredBucket, type DeclaredBucket, planBucket, untouchedBucket } from "./buckets.js";
+import { parseJsonText, planGroup, planPolicy } from "./documents.js";
+import { planEndings, type Planning, requireLists, requireUnused, withSharedItems } from "./endings.js";
+import { type Grant, sharesOf } from "./file-record.js";
+import { declaredKey, isInternalKey, planAnonymousRules, planKey, sitePolicies } from "./keys.js";
+import { checkReferences, type CurrentAccess, type Holder, mightOperate, withoutOtherSites } from "./references.js";
 import type { Declaration, NamedEntry, Section } from "./sections.js";
-import type { EarlierGrant, PlanContext, Step } from "./step.js";
+import type { PlanContext, Step } from "./step.js";
 
-interface Planning extends PlanContext {
-  /** What earlier runs of the file have granted. */
-  readonly earlier?: readonly EarlierGrant[] | undefined;
-  readonly onKept?: (kept: Kept) => void;
+interface Plan {
+  /** In the order in which they must run. */
+  readonly steps: readonly Step[];
+  /** The keys and roles that they disable. */
+  readonly ending: readonly Grant[];
 }
 
-/** The steps that make the cluster match, in the order in which they must run. Changes nothing. */
-export async function plan(file: Declaration, planning: Planning): Promise<Step[]> {
-  const { fs, options, prune, earlier = [] } = planning;
-  const hasBuckets = file.buckets ?? earlier.some(({ kind }) => kind === "bucket");
-  const hasAccounts = earlier.some(({ kind }) => kind !== "bucket");
-  const hasAccess = file.policies ?? file.groups ?? file.keys ?? file.roles ?? hasAccounts;
+/** Plans how to make the cluster match. Changes nothing. */
+export async function plan(file: Declaration, planning: Planning): Promise<Plan> {
+  const { fs, options, prune, claims } = planning;
+  requireLists(file, claims);
+  const hasAccess = file.policies ?? file.groups ?? file.keys ?? file.roles;
   const current = {
     targets: file.targets ? (await fs.notificationTargets.list(options)).map((name) => ({ name })) : [],
-    buckets: hasBuckets ? await fs.buckets.list({ ...options, internal: true }) : [],
+    buckets: file.buckets ? await fs.buckets.list({ ...options, internal: true }) : [],
     ...(hasAccess ? await currentAccess(planning) : { policies: [], groups: [], keys: [] }),
   };
-  const caller = hasAccounts ? (await fs.status(options)).key : undefined;
-  const callers = caller ? [caller.name, caller.parent ?? caller.name] : [];
-  const { declaration, closed, deleted, kept } = planEndings(file, { earlier, present: current, callers, prune });
-  const { targets, buckets, policies, groups, keys, roles } = declaration;
   const sources = fs.buckets.known().flatMap(({ site }) => (site?.withUsers && site.role === "copy" ? site.peer : []));
-  const own = withoutOtherSites(current, sources);
+  const local = withoutOtherSites(current, sources);
+  const declaration = withSharedItems(file, { ...planning, present: current, local });
+  const { targets, buckets, policies, groups, keys, roles } = declaration;
   const confining = sitePolicies(planning);
-  const ownPolicies = own.policies.filter(({ name }) => !confining.includes(name));
-  const isPruned = (section: Section<NamedEntry> | undefined, name: string) =>
-    prune && section?.items.every((item) => item.name !== name);
-  const unwantedKeys = own.keys.filter(
+  const isPruned = (kind: Step["kind"], section: Section<NamedEntry> | undefined, name: string) =>
+    prune && section?.items.every((item) => item.name !== name) && sharesOf(claims, kind, name).others.length === 0;
+  const unwantedKeys = local.keys.filter(
     (key) =>
-      deleted.keys.includes(key.name) ||
+      (key.trust ? isPruned("role", roles, key.name) : isPruned("key", keys, key.name)) &&
+      !isInternalKey(key) &&
       // Deleting a key that can operate the cluster might lock its administrators out.
-      (isPruned(key.trust ? file.roles : file.keys, key.name) && !isInternalKey(key) && !mightOperate(key, current)),
+      !mightOperate(key, current),
   );
   const deletions = (
     kind: Step["kind"],
@@ -72,19 +71,29 @@ export async function plan(file: Declaration, planning: Planning): Promise<Step[
     ...deletions(
       "group",
       groups,
-      own.groups.filter(({ name }) => deleted.groups.includes(name) || isPruned(file.groups, name)),
+      local.groups.filter(({ name }) => isPruned("group", groups, name)),
       (name) => fs.access.deleteGroup(name, options),
     ),
     ...deletions(
       "policy",
       policies,
-      ownPolicies.filter(({ name }) => deleted.policies.includes(name) || isPruned(file.policies, name)),
+      local.policies.filter(({ name }) => !confining.includes(name) && isPruned("policy", policies, name)),
       (name) => fs.access.deletePolicy(name, options),
     ),
   ];
-  for (const one of kept)
-    if (!accessDeletions.some(({ kind, name }) => kind === one.kind && name === one.name)) planning.onKept?.(one);
-  checkOutcome(declaration, current, { deleted: accessDeletions, prune });
+  const isSpared = (kind: Step["kind"], name: string) =>
+    !accessDeletions.some((step) => step.kind === kind && step.name === name);
+  const present = {
+    policies: current.policies.filter(({ name }) => isSpared("policy", name)),
+    groups: current.groups.filter(({ name }) => isSpared("group", name)),
+    keys: current.keys.filter(({ name, trust }) => isSpared(trust ? "role" : "key", name)),
+  };
+  const caller = hasAccess && claims.own.length > 0 ? (await fs.status(options)).key : undefined;
+  const callers = caller ? [caller.name, caller.parent ?? caller.name] : [];
+  const { steps: endings, ending, after } = planEndings(file, { ...planning, present, local, callers });
+  const outcome = outcomeOf(declaration, after);
+  checkReferences(outcome);
+  requireUnused(file, outcome, { claims, local, ending });
   const parentsFirst = keys && {
     ...keys,
     items: keys.items.toSorted((a, b) => Number("parent" in a.grants) - Number("parent" in b.grants)),
@@ -94,6 +103,13 @@ export async function plan(file: Declaration, planning: Planning): Promise<Step[
     existing
       ? []
       : [{ action: "create", kind: target, name, entry, run: () => fs.notificationTargets.add(name, options) }];
+  const prunedBuckets = current.buckets.filter(
+    ({ name }) => !isInternalBucket(name) && isPruned("bucket", buckets, name),
+  );
+  const closed: DeclaredBucket[] = current.buckets
+    .filter(({ name }) => sharesOf(claims, "bucket", name).own.length > 0)
+    .filter(({ name }) => !buckets?.items.some((item) => item.name === name))
+    .map(({ name }) => untouchedBucket(file.root, name));
   const steps = [
     // Only the file's grants go from these, also with `prune`.
     ...(await planSection({ entry: file.root, items: closed }, current.buckets, (item, bucket) =>
@@ -106,17 +122,17 @@ export async function plan(file: Declaration, planning: Planning): Promise<Step[
     ...(await planSection(parentsFirst, current.keys, (item, key) => planKey(item, key, planning))),
     ...(await planSection(roles, current.keys, (item, key) => planKey(item, key, planning))),
   ];
-  const anonymous = keys?.items.find(({ name }) => name === anonymousName);
+  const anonymous = file.keys?.items.find(({ name }) => name === anonymousName);
   const closings = await planSection(buckets, [], (item) => planAnonymousRules(item, anonymous, planning));
-  const prunedBuckets = current.buckets.filter(({ name }) => !isInternalBucket(name) && isPruned(buckets, name));
-  const prunedTargets = current.targets.filter(({ name }) => isPruned(targets, name));
-  return [
-    ...steps,
+  const prunedTargets = current.targets.filter(({ name }) => isPruned(target, targets, name));
+  steps.push(
+    ...endings,
     ...accessDeletions,
     ...closings,
     ...deletions("bucket", buckets, prunedBuckets, (name) => fs.buckets.delete(name, options)),
     ...deletions(target, targets, prunedTargets, (name) => fs.notificationTargets.remove(name, options)),
-  ];
+  );
+  return { steps, ending };
 }
 
 async function currentAccess({ fs, options }: Omit<PlanContext, "prune">): Promise<CurrentAccess> {
@@ -124,35 +140,20 @@ async function currentAccess({ fs, options }: Omit<PlanContext, "prune">): Promi
   return { keys, policies: await fs.access.policies(options), groups: await fs.access.groups(options) };
 }
 
-/** Checks the references between what the cluster will have afterwards. */
-function checkOutcome(
-  { policies, groups, keys, roles }: Declaration,
-  current: CurrentAccess,
-  { deleted, prune }: { readonly deleted: readonly Step[]; readonly prune: boolean },
-): void {
-  const merged = <Existing extends { readonly name: string }, Item extends NamedEntry>(
-    kinds: readonly Step["kind"][],
-    existing: readonly Existing[],
-    declared: { readonly items: readonly Item[]; readonly outcome: (item: Item, before?: Existing) => object },
-  ) => {
-    const before = new Map(existing.map((one) => [one.name, one]));
-    const after = new Map<string, { readonly name: string }>(before);
-    for (const { kind, name } of deleted) if (kinds.includes(kind)) after.delete(name);
-    for (const item of declared.items)
-      after.set(item.name, { ...item, ...declared.outcome(item, before.get(item.name)) });
-    return [...after.values()];
+/** What the cluster will have, once it also has what the file declares. */
+function outcomeOf({ policies, groups, keys, roles }: Declaration, present: CurrentAccess) {
+  const merged = (existing: readonly Holder[], declared: readonly Holder[] = []) => [
+    ...new Map([...existing, ...declared].map((item) => [item.name, item])).values(),
+  ];
+  const declaredKeys = [...(keys?.items ?? []), ...(roles?.items ?? [])].map(({ entry, name, grants, enabled }) => ({
+    ...{ entry, name, ...grants },
+    enabled: enabled ?? present.keys.find((key) => key.name === name)?.enabled,
+  }));
+  return {
+    policies: merged(present.policies, policies?.items),
+    groups: merged(present.groups, groups?.items),
+    keys: merged(present.keys, declaredKeys),
   };
-  checkReferences({
-    policies: merged(["policy"], current.policies, { items: policies?.items ?? [], outcome: (item) => item }),
-    groups: merged(["group"], current.groups, {
-      items: groups?.items ?? [],
-      outcome: (item, group) => resultingGroup(item, group, prune),
-    }),
-    keys: merged(["key", "role"], current.keys, {
-      items: [...(keys?.items ?? []), ...(roles?.items ?? [])],
-      outcome: (item, key) => resultingGrants(item, key, prune),
-    }),
-  });
 }
 
 async function planSection<Item extends NamedEntry, Existing extends { readonly name: string }>(
@@ -191,6 +192,8 @@ export async function describe(
   const { policies = [], groups = [], keys = undefined } = withKeys ? await currentAccess({ fs, options }) : {};
   const roles = keys?.filter(({ trust }) => trust) ?? [];
   const value = {
+    // Always the same, since a later export is a new state of the same file.
+    name: "exported",
     ...(notificationTargets.length > 0 && { notificationTargets }),
     buckets,
     ...(policies.length > 0 && {

@@ -91,20 +91,13 @@ export async function planPolicy(
   return [{ action: existing ? "change" : "create", kind: "policy", name, entry, run }];
 }
 
-/** The group as it will be. */
-export function resultingGroup(declared: DeclaredGroup, existing: GroupInfo | undefined, prune: boolean): GroupInfo {
-  const kept = prune ? undefined : existing;
-  const { name, allow = kept?.allow ?? [], policies = kept?.policies ?? [] } = declared;
-  return { name, allow, policies, disabled: declared.disabled ?? existing?.disabled ?? false };
-}
-
 export function planGroup(
   declared: DeclaredGroup,
   existing: GroupInfo | undefined,
-  { fs, options, prune }: PlanContext,
+  { fs, options }: PlanContext,
 ): Step[] {
-  const { entry, name } = declared;
-  const group = resultingGroup(declared, existing, prune);
+  const { entry, name, allow = [], policies = [], disabled = existing?.disabled ?? false } = declared;
+  const group = { allow, policies, disabled };
   const run = async (): Promise<void> => void (await fs.access.setGroup(name, group, options));
   if (!existing) return [{ action: "create", kind: "group", name, entry, run }];
   const fields = [

@@ -5,6 +5,8 @@ type Path = readonly (string | number)[];
 
 // Far more than any declaration needs.
 const depthMax = 64;
+/** Within these documents, S3 gives `""` a meaning, as for a tag without a value. */
+const withEmptyTexts = new Set<Path[number]>(["policy", "limit", "jwks", "tags", "cors", "website", "notifications"]);
 
 /** A value in a YAML or JSON file. Errors about it name its line. */
 export class Entry {
@@ -27,10 +29,26 @@ export class Entry {
     const locationAt = (offset: number) => `${file}:${Math.max(1, lineCounter.linePos(offset).line)}`;
     const [error] = [...document.errors, ...document.warnings];
     if (error) throw invalidArgument(`${locationAt(error.pos[0])}: ${error.message}`);
+    let root: Entry;
     try {
-      return new Entry(document.toJS(), [], (path) => locationAt(offsetOf(document.contents, path) ?? 0));
+      root = new Entry(document.toJS(), [], (path) => locationAt(offsetOf(document.contents, path) ?? 0));
     } catch (thrown) {
       throw invalidArgument(`${file}: ${QuorumError.from(thrown).message}`);
+    }
+    root.#refuseBlanks();
+    return root;
+  }
+
+  /** A template leaves a value blank when its variable is not set, so a blank must never mean "none" or "all". */
+  #refuseBlanks(): void {
+    if (typeof this.value !== "object" || this.value === null) return;
+    if (this.#path.length > depthMax) throw this.error("values are nested too deeply");
+    const mayBeEmpty = this.#path.some((step) => withEmptyTexts.has(step));
+    for (const child of this.isMap ? this.entries().map(([, entry]) => entry) : this.items()) {
+      const { value } = child;
+      if (value === null || (!mayBeEmpty && typeof value === "string" && value.trim() === ""))
+        throw child.error(`${child.#title("an")} is blank; give it a value, or leave it out`);
+      child.#refuseBlanks();
     }
   }
 
@@ -108,8 +126,12 @@ export class Entry {
   }
 
   #typeError(what: string): QuorumError {
+    return this.error(`${this.#title("each")} must be ${what}`);
+  }
+
+  #title(article: "an" | "each"): string {
     const last = this.#path.at(-1) ?? "the file";
-    return this.error(`${typeof last === "number" ? `each item of ${this.#path.at(-2)}` : last} must be ${what}`);
+    return typeof last === "number" ? `${article} item of ${this.#path.at(-2)}` : last;
   }
 
   #child(key: string | number, value: unknown): Entry {

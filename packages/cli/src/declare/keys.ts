@@ -9,9 +9,13 @@ import {
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
+  isAccessKeyOfClusterSecret,
+  isAllowedInCluster,
   isGatewayKeyName,
   parseAccessRule,
+  refused,
   sitePolicyName,
+  storedRules,
   writtenAllow,
 } from "@quorumfs/core";
 import { readSecret } from "../adapters/read-text.js";
@@ -19,7 +23,9 @@ import type { Context } from "../context.js";
 import { parseExpiry } from "../options/moment.js";
 import type { DeclaredBucket } from "./buckets.js";
 import { isSameJson, isSameSet, parseJsonText, readAllow, readPolicyText, readTexts } from "./documents.js";
+import type { Planning } from "./endings.js";
 import type { Entry } from "./entry.js";
+import type { Lists } from "./given.js";
 import type { PlanContext, Step } from "./step.js";
 import { changedTrustFields, declaredTrust, readTrust, trustFields } from "./trust.js";
 
@@ -87,7 +93,7 @@ function readCommonFields(
   return {
     entry,
     name,
-    allow: rules,
+    allow: rules?.map(parseAccessRule).flatMap(storedRules),
     grants: {
       ...(groups && { groups }),
       ...(policies && { policies }),
@@ -122,21 +128,15 @@ export function sitePolicies({ fs }: Pick<PlanContext, "fs">): string[] {
   return fs.buckets.known().flatMap(({ site }) => (site ? sitePolicyName(site.peer) : []));
 }
 
-/** The grants that a key will have. */
-export function resultingGrants({ grants }: DeclaredKey, key: KeyGrants | undefined, prune: boolean) {
-  const { groups = [], policies = [], limit = "" } = { ...(!prune && key), ...grants };
-  return { ...grants, groups, policies, limit };
-}
-
+/** @param declared with all the rules, groups and policies that the key is to have */
 export async function planKey(
   declared: DeclaredKey,
   key: AccessKeyInfo | undefined,
   { fs, options, prune }: PlanContext,
 ): Promise<Step[]> {
-  const { entry, name, grants, pair, clientSecret, expiresAt, enabled } = declared;
+  const { entry, name, allow, grants, pair, clientSecret, expiresAt, enabled } = declared;
   const kind = grants.trust ? "role" : "key";
   const trust = grants.trust && { ...grants.trust, clientSecret };
-  const allow = declared.allow ?? (prune ? [] : undefined);
   const keyOptions = { ...options, allow, expiresAt, ...(pair && { pair }) };
   const isToggled = enabled !== undefined && enabled !== (key?.enabled ?? true);
   const toggle = async () => isToggled && fs.keys[enabled ? "enable" : "disable"](name, options);
@@ -154,7 +154,7 @@ export async function planKey(
     throw entry.error(`${name} is ${what}, which cannot be changed; delete it first`, "precondition_failed");
   }
   // Compared here, since the SuperNode would refuse groups and policies that only earlier steps create.
-  const { groups, policies: named, limit } = resultingGrants(declared, key, prune);
+  const { groups = [], policies: named = [], limit = prune ? "" : (key.limit ?? "") } = grants;
   // A file that is applied at both sites must not open this one's own buckets to the other's keys.
   const policies = [...new Set([...named, ...sitePolicies({ fs }).filter((one) => key.policies?.includes(one))])];
   const change = {
@@ -186,14 +186,15 @@ export async function planKey(
 export async function planAnonymousRules(
   { name, entry, access }: DeclaredBucket,
   anonymous: DeclaredKey | undefined,
-  { fs, options }: PlanContext,
+  { fs, options, claims }: Planning,
 ): Promise<Step[]> {
   if (access !== "none" || anonymous?.enabled === false) return [];
-  if (anonymous?.allow?.some((rule) => parseAccessRule(rule).bucket === name)) {
+  const opens = ({ allow }: Lists) => allow?.some((rule) => parseAccessRule(rule).bucket === name);
+  if (anonymous && opens(anonymous))
     throw entry.error(`bucket ${name} has public: none, but the key ${anonymousName} opens it`);
-  }
-  // A declared key has its rules replaced anyway.
-  if (anonymous || (await fs.keys.removeAnonymousRules(name, { ...options, dryRun: true })).length === 0) return [];
+  if ((await fs.keys.removeAnonymousRules(name, { ...options, dryRun: true })).length === 0) return [];
+  const other = claims.others.find((one) => one.kind === "key" && one.name === anonymousName && opens(one.given));
+  if (other) throw refused(`the file ${other.file} declares access to ${name}; remove it there first`);
   const run = async (): Promise<void> => void (await fs.keys.removeAnonymousRules(name, options));
   return [{ action: "change", kind: "key", name: anonymousName, fields: ["allow"], entry, run }];
 }
@@ -201,6 +202,13 @@ export async function planAnonymousRules(
 /** The cluster manages these keys itself. */
 export function isInternalKey({ name, isGateway }: AccessKeyInfo): boolean {
   return isGateway === true || isGatewayKeyName(name) || name === "share-links";
+}
+
+/** The servers' own settings give these keys their access, so they outlast any file that lists them, as an export does. */
+export function isKeyOfCluster(key: AccessKeyInfo | undefined): boolean {
+  if (!key) return false;
+  const isRootUser = key.name === "root" && isAllowedInCluster(key.allow.map(parseAccessRule), "operate");
+  return isRootUser || isInternalKey(key) || key.pairs.some(({ accessKey }) => isAccessKeyOfClusterSecret(accessKey));
 }
 
 /** The inverse of {@link readKey} and {@link readRole}, without secrets. */

@@ -20,7 +20,12 @@ export interface CurrentAccess {
   readonly keys: readonly AccessKeyInfo[];
 }
 
-type Holder = KeyGrants & { readonly name: string; readonly entry?: Entry };
+export interface Holder extends Omit<KeyGrants, "policies"> {
+  readonly name: string;
+  readonly policies?: readonly string[] | undefined;
+  readonly enabled?: boolean | undefined;
+  readonly entry?: Entry;
+}
 
 /**
  * @param after all that the cluster will have; what the file declares has its `entry`

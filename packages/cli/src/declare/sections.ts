@@ -1,8 +1,11 @@
 /** Reads a file that declares buckets, notification targets, and who may do what. */
+import { hash } from "node:crypto";
+import { parse } from "node:path";
 import { checkTargetName } from "@quorumfs/core";
 import { type DeclaredBucket, readBucket } from "./buckets.js";
 import { type DeclaredGroup, type DeclaredPolicy, readGroup, readPolicy } from "./documents.js";
 import { Entry } from "./entry.js";
+import { opensBucket } from "./given.js";
 import { type DeclaredKey, readKey, readRole, type Sources } from "./keys.js";
 
 export interface NamedEntry {
@@ -18,7 +21,7 @@ export interface Section<Item extends NamedEntry> {
 /** A section that the file lacks is undefined, and nothing of its kind is pruned. */
 export interface Declaration {
   readonly root: Entry;
-  /** Tells the file from others, wherever it lies. */
+  /** All that tells the file from others. A file that has no say about access needs none. */
   readonly name: string | undefined;
   readonly targets: Section<NamedEntry> | undefined;
   readonly buckets: Section<DeclaredBucket> | undefined;
@@ -56,6 +59,13 @@ export async function readDeclaration(text: string, sources: Sources): Promise<D
   };
   const twin = declaration.roles?.items.find((role) => declaration.keys?.items.some(({ name }) => name === role.name));
   if (twin) throw twin.entry.error(`${twin.name} is declared twice, as a key and as a role`);
+  const granting = policies ?? groups ?? keys ?? roles ?? declaration.buckets?.items.find(opensBucket)?.entry;
+  if (granting && !fileName) {
+    // The digest keeps `staging/store.yaml` and `production/store.yaml` from being offered the same name.
+    const stem = /^[a-z][\w-]*/i.exec(parse(sources.file).name)?.[0] ?? "access";
+    const line = `name: ${stem}-${hash("sha256", text).slice(0, 6)}`;
+    throw granting.error(`a file that grants access needs a name that no other file has; add a line like \`${line}\``);
+  }
   return declaration;
 }
 

@@ -1,6 +1,5 @@
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
 import type { Entry } from "./entry.js";
-import type { Given } from "./given.js";
 
 export interface PlanContext {
   readonly fs: QuorumFs;
@@ -9,18 +8,9 @@ export interface PlanContext {
   readonly prune: boolean;
 }
 
-/** What an earlier run of the file has granted. */
-export interface EarlierGrant {
-  readonly kind: string;
-  readonly name: string;
-  readonly given: Given;
-  /** The name of another file that declares it too. */
-  readonly alsoIn: string | undefined;
-}
-
 /** One change that brings the cluster closer to the file. */
 export interface Step {
-  readonly action: "create" | "change" | "delete";
+  readonly action: "create" | "change" | "disable" | "delete";
   readonly kind: "bucket" | "key" | "role" | "group" | "policy" | "notification target";
   readonly name: string;
   /** The fields that change, as the file names them. */

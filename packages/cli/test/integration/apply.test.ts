@@ -7,7 +7,6 @@ import { CliBench } from "@quorumfs/test-support/cli";
 
 const [, example] = /```yaml\n(.*?)```/s.exec(readFileSync("docs/guides/APPLY.md", "utf8"));
 let cluster, fs, bench;
-let files = 0;
 
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
@@ -27,10 +26,16 @@ function run(args, environment = { APP_SECRET: "secret of app" }) {
 }
 
 async function apply(text, flags = [], environment = undefined) {
-  // Each text is a file of its own; ended-access.test.ts has those that change.
-  await bench.write({ "a.yaml": text && `${text}\nname: file-${(files += 1)}` });
+  await bench.write({
+    "a.yaml": /^(keys|notificationTargets):/m.test(text) && !/^name:/m.test(text) ? `${text}\nname: other` : text,
+  });
   const { code, out, err } = await run(["apply", bench.path("a.yaml"), ...flags], environment);
   return code === 0 ? out.trimEnd() : `exit ${code}: ${err.replace(`quorumfs: ${bench.directory}/`, "").trimEnd()}`;
+}
+
+async function forget(name) {
+  const replaces = [...(await fs.access.appliedFiles())].flatMap(([id, file]) => (file.name === name ? id : []));
+  await fs.access.setAppliedFile(undefined, { replaces });
 }
 
 const secrets = async () => (await fs.keys.export()).flatMap(({ pairs }) => pairs.map(({ secretKey }) => secretKey));
@@ -76,6 +81,7 @@ buckets:
   expect(await apply(exported, ["--prune"])).toBe("nothing to change");
   await fs.buckets.delete("all");
   await apply(exported);
+  for (const name of ["exported", "other"]) await forget(name);
   expect((await fs.buckets.settings("all")).settings).toEqual(settings);
   expect(await fs.buckets.info("all")).toMatchObject({
     audit: "writes",
@@ -96,6 +102,22 @@ test.each([
   ["buckets: [{name: new}]\nkeys:\n- name: k\n  allow: [read,write:new]\n", /^exit 2: a.yaml:4: rule "read"/],
   ["keys:\n- name: key\n  allow: [read:new]\n  secretKey: {env: UNSET}\n", /^exit 2: a.yaml:4: .*UNSET is not set/],
   ["keys:\n- name: key\n  allow: [read:new]\n  secretKey: in the file\n", /^exit 2: a.yaml:4: keep the secret out/],
+  ["buckets:\n- name: new\n  public: read\n", /^exit 2: a.yaml:2: .*needs a name.*`name: a-[\da-f]{6}`/],
+  ["buckets: [{name: new}]\nroles: []\n", /^exit 2: a.yaml:2: .*needs a name/],
+  ...["policy", "encryption", "publicAccessBlock", "acl", "tags", "lifecycle", "quota"].flatMap((field) =>
+    ["", "~", '""', '" "'].map((blank) => [
+      `buckets:\n- name: new\n  ${field}: ${blank}\n`,
+      /^exit 2: a.yaml:3: \w+ is blank/,
+    ]),
+  ),
+  ...["policy: {}", "policy: []", "publicAccessBlock: {}", "encryption: []"].map((field) => [
+    `buckets:\n- name: new\n  ${field}\n`,
+    /^exit 2: a.yaml:3: /,
+  ]),
+  ['buckets:\n- name: new\n  lifecycle: [{id: a, expireDays: 1, prefix: ""}]\n', /^exit 2: a.yaml:3: prefix is blank/],
+  ["buckets:\n- name: new\n  lifecycle:\n  - id: a\n    tags:\n", /^exit 2: a.yaml:5: tags is blank/],
+  ["buckets: [{name: new}]\nkeys:\n", /^exit 2: a.yaml:2: keys is blank/],
+  ["buckets: &a [*a]\n", /^exit 2: a.yaml/],
   ["", /^exit 2: a.yaml:1: the file must be a map/],
 ])("a mistake is reported with its line, and nothing is changed: %j", async (text, expected) => {
   expect(await apply(text)).toMatch(expected);
@@ -105,8 +127,9 @@ test.each([
 test("only --prune deletes, but not buckets with files, administrators' keys or sections the YAML omits", async () => {
   await fs.keys.create("root", { allow: ["operate:*"] });
   await fs.put("vault/a", "kept");
-  const keys = 'keys: [{name: app, allow: ["read:uploads"]}]';
-  expect(await apply(keys)).toBe("changed key app: allow");
+  await forget("shop");
+  const keys = 'keys: [{name: app, allow: ["read,write,delete,list:uploads", "write:site"]}]';
+  expect(await apply(keys)).toBe("nothing to change");
   expect(await apply(keys, ["--prune"])).toBe("deleted key backup");
   const buckets = "buckets: [{name: uploads}]";
   expect(await apply(buckets)).toBe("nothing to change");
@@ -137,9 +160,4 @@ test("an export leaves out a bucket that is deleted meanwhile", async () => {
   await fs.buckets.delete("fleeting");
   const ended = await bench.run(["export"], { connectTo: async () => client });
   expect(ended).toMatchObject({ code: 0, out: expect.not.stringContaining("fleeting") });
-});
-
-test("empty tags in a lifecycle rule are refused for what they are", async () => {
-  const text = "buckets:\n- name: logs\n  lifecycle:\n  - id: old\n    expireDays: 1\n    tags:\n";
-  expect(await apply(text)).toMatch(/^exit 2: .*for none, leave the field out/);
 });

@@ -33,11 +33,11 @@ async function run(line: string, { input = "", on = 0, CLIENT_SECRET = "first se
   return `${code === 0 ? "" : `exit ${code}: `}${out}${err}`.trimEnd();
 }
 
-let files = 0;
-/** Each text is a file of its own; ended-access.test.ts has those that change. */
-function apply(text: string, flags = "") {
-  const name = `"name": "file-${(files += 1)}"`;
-  return run(`apply -${flags}`, { input: /^\s*\{/.test(text) ? text.replace("{", `{${name}, `) : `${text}\n${name}` });
+/** Each text is applied as the only file; ended-access.test.ts has those that change. */
+async function apply(text: string, flags = "") {
+  await fs.access.setAppliedFile(undefined, { replaces: [...(await fs.access.appliedFiles()).keys()] });
+  const named = /^\s*\{/.test(text) ? text.replace("{", "{name: file, ") : `${text}\nname: file`;
+  return run(`apply -${flags}`, { input: /^(name|  "name"):/m.test(text) ? text : named });
 }
 const steps = (text: string) => text.split("\n").filter((line) => !line.startsWith(" "));
 const keyNamed = async (name: string, client = fs) => (await client.keys.export()).find((key) => key.name === name);
@@ -95,7 +95,11 @@ test("a disabled group is exported as such, and only a file that says so enables
 });
 
 test.each([
-  ["groups: [{name: new}]\nkeys:\n- {name: alice, groups: [typo]}", "", /^exit 3: .*:3: alice needs the group typo/],
+  [
+    "groups: [{name: new}]\nkeys:\n- {name: alice, groups: [staff, typo]}",
+    "",
+    /^exit 3: .*:3: alice needs the group typo/,
+  ],
   ["groups: [{name: new}]\nkeys:\n- {name: alice, parent: idle}", "", /^exit [34]: .*alice/],
   ["groups: [{name: new}]\nkeys:\n- {name: sso, groups: []}", "", /^exit 4: .*:3: sso is a role/],
   ["groups: [{name: new}]\npolicies:\n- {name: p, policy: {Statement: {Effect: Alow}}}", "", /^exit 2: .*:3: .*Effect/],
@@ -177,7 +181,7 @@ test("--prune takes from a key what the file does not give it, and spares those 
   ]);
 });
 
-test("--prune at a copy spares what came from the source", async () => {
+test("at a copy, neither --prune nor an ending touches what came from the source", async () => {
   await using cluster = await startCluster({ nodes: 1, superNode: { partitions: 16 } });
   const { keys, access } = await cluster.client();
   const text = JSON.stringify({ Statement: { Effect: "Allow", Action: "s3:GetObject", Resource: "*" } });
@@ -188,11 +192,18 @@ test("--prune at a copy spares what came from the source", async () => {
   for (const name of ["local", "site-0123456789abcdef"]) await keys.create(name, { allow: ["read:docs"] });
   const buckets = { known: () => [{ site: { role: "copy", peer: "main", withUsers: true } }] };
   const nothing = { items: [] };
-  const planned = await plan(
+  const { steps: planned } = await plan(
     { keys: nothing, groups: nothing, policies: nothing },
-    { fs: { keys, access, buckets }, options: {}, prune: true },
+    { fs: { keys, access, buckets }, options: {}, prune: true, claims: { own: [], others: [], ended: [] } },
   );
   expect(planned.map(({ name }) => name)).toEqual(["local", "unused"]);
+
+  const notes = [];
+  const own = ["copied", "local"].map((name) => ({ kind: "key", name, given: {} }));
+  const planning = { options: {}, claims: { own, others: [], ended: [] }, note: (note) => notes.push(note) };
+  const { ending } = await plan({ keys: nothing }, { ...planning, fs: { keys, access, buckets, status: () => ({}) } });
+  expect(ending.map(({ name }) => name)).toEqual(["local"]);
+  expect(notes).toEqual([expect.stringMatching(/key copied .* another site/)]);
 });
 
 test("a Deny on a folder with an invisible character survives export, policy show and apply", async () => {

@@ -1,8 +1,7 @@
 /** `quorumfs apply` ends the access that has left a file, and no other. */
-import { afterAll, beforeAll, expect, test } from "@jest/globals";
+import { afterAll, beforeAll, expect, jest, test } from "@jest/globals";
 import { startCluster } from "@quorumfs/test-support";
 import { CliBench } from "@quorumfs/test-support/cli";
-import { findRecord } from "../../src/declare/applied-file.js";
 
 let cluster, fs, bench;
 
@@ -18,9 +17,9 @@ afterAll(async () => {
 });
 
 /** @returns its lines, without generated secrets */
-async function apply(path, declaration, ...flags) {
-  await bench.write({ [path]: JSON.stringify(declaration) });
-  const { code, out, err } = await bench.run(["apply", bench.path(path), ...flags], {
+async function apply(name, declaration, ...flags) {
+  const { code, out, err } = await bench.run(["apply", "-", ...flags], {
+    input: [JSON.stringify({ name, ...declaration })],
     connectTo: () => cluster.client(),
   });
   return [...`${out}${err}`.split("\n").filter((line) => /^\S/.test(line)), ...(code === 0 ? [] : [`exit ${code}`])];
@@ -40,7 +39,7 @@ test("all that leaves the file ends, the plan shows it first, and buckets and fi
   const trust = { issuer: "https://id.example.com", audience: "quorumfs", subjects: ["ci"] };
   const denial = statement("Deny", "*", "shared/hidden");
   await fs.keys.create("by-hand", { allow: ["read:files"] });
-  await apply("all.yaml", {
+  await apply("all", {
     buckets: [
       { name: "site", public: "read", quota: "1GiB" },
       { name: "gone", acl: "public-read" },
@@ -60,133 +59,149 @@ test("all that leaves the file ends, the plan shows it first, and buckets and fi
   });
   await fs.keys.create("laptop", { parent: "former" });
   await fs.put("gone/a", "x");
-  const rest = { buckets: [{ name: "site" }, { name: "shared" }], keys: [key("app")] };
-  const plan = await apply("all.yaml", rest, "--dry-run");
+  const rest = {
+    buckets: [{ name: "site" }, { name: "shared" }],
+    keys: [key("app")],
+    roles: [],
+    groups: [],
+    policies: [],
+  };
+  const plan = await apply("all", rest, "--dry-run");
   expect(plan).toEqual([
     "would change bucket gone: acl",
     "would change bucket site: policy",
     "would change bucket shared: policy",
     "would change key app: groups",
-    "would delete key laptop",
-    "would delete key former",
-    "would delete key operator",
-    "would delete role runner",
-    "would delete group staff",
-    "would delete policy reading",
+    "would disable key former",
+    "would disable key operator",
+    "would disable role runner",
+    "would change group staff: policies",
   ]);
-  expect(await apply("all.yaml", rest)).toEqual(plan.map((line) => line.replace(/would (\w+)/, "$1d")));
-  expect((await fs.keys.list()).map(({ name }) => name)).toEqual(["app", "by-hand"]);
+  expect(await apply("all", rest)).toEqual(plan.map((line) => line.replace(/would (\w+)/, "$1d")));
+  const enabled = (await fs.keys.list()).filter((one) => one.enabled);
+  expect(enabled.map(({ name }) => name)).toEqual(["app", "by-hand", "laptop"]);
   expect(await settingsOf("site")).toEqual({ quotaBytes: 2 ** 30 });
   expect(JSON.parse((await settingsOf("shared")).policy).Statement).toEqual([denial]);
   expect(await fs.stat("gone/a")).toBeDefined();
-  expect(await apply("all.yaml", rest)).toEqual(["nothing to change"]);
+  expect(await apply("all", rest)).toEqual(["nothing to change"]);
 });
 
-test("what others have given stays", async () => {
-  await fs.keys.create("boss", { allow: ["operate:*"] });
-  await fs.access.setGroup("theirs", { allow: ["read:files"] });
-  await apply("own.yaml", {
-    buckets: [{ name: "docs", public: "read" }],
-    groups: [{ name: "ours", allow: ["read:docs"] }],
-    keys: [
-      key("anonymous"),
-      key("boss", { allow: ["operate:*"] }),
-      key("both"),
-      key("remade"),
-      key("member", { groups: ["ours"] }),
-    ],
-  });
-  await apply("other.yaml", { keys: [key("both"), key("only-there")] });
-  await fs.keys.delete("remade");
-  await fs.keys.create("remade", { groups: ["ours"] });
-  await fs.keys.set("member", { groups: { add: ["theirs"] } });
-  await fs.keys.set("anonymous", { allow: ["read:files", "read:docs/open/"] });
-  await bench.run(["bucket", "set", "docs", "--add-public", "read", "--prefix", "logos/"], {
-    connectTo: () => cluster.client(),
-  });
-  const rest = { keys: [key("member")] };
-  expect((await apply("own.yaml", rest)).filter((line) => line.includes("keeps"))).toEqual([
-    expect.stringMatching(/key boss .* can operate/),
-    expect.stringMatching(/key both .* other.yaml declares it too/),
-    expect.stringMatching(/group ours .* remade still has it/),
+const refusal = (text) => [expect.stringContaining(text), "exit 4"];
+
+test("a key that returns to any file works with its old secret and its new rules, unless a person disabled it", async () => {
+  await apply("here", { keys: [key("mover"), key("leaked")] });
+  const before = await fs.keys.export();
+  await fs.keys.disable("leaked");
+  expect(await apply("here", {})).toEqual(refusal("write `keys: []`"));
+  expect(await apply("here", { keys: [] })).toEqual(["disabled key mover"]);
+  const moved = { keys: [key("mover", { allow: ["list:files"] }), key("leaked")] };
+  expect(await apply("there", moved)).toEqual([
+    "changed key mover: allow, enabled",
+    expect.stringMatching(/leaked stays/),
   ]);
-  expect(await keyNamed("member")).toMatchObject({ groups: ["theirs"] });
-  expect(await keyNamed("anonymous")).toMatchObject({ allow: ["read:docs/open/"] });
-  expect(JSON.parse((await settingsOf("docs")).policy).Statement).toMatchObject([
-    { Resource: ["arn:aws:s3:::docs/logos/*"] },
-  ]);
-
-  await fs.keys.delete("remade");
-  expect(await apply("own.yaml", rest)).toEqual(["deleted group ours"]);
-  expect(await apply("other.yaml", {})).toEqual(["deleted key both", "deleted key only-there"]);
+  expect(await keyNamed("mover")).toMatchObject({ enabled: true, allow: ["list:files"] });
+  expect((await fs.keys.export()).map(({ pairs }) => pairs)).toEqual(before.map(({ pairs }) => pairs));
+  await fs.keys.disable("mover");
+  await apply("there", moved);
+  expect(await keyNamed("mover")).toMatchObject({ enabled: false });
 });
 
-test("what exists already becomes the file's when it is applied, as after an upgrade", async () => {
-  await fs.keys.create("earlier", { allow: ["read:files"] });
-  expect(await apply("earlier.yaml", { keys: [key("earlier")] })).toEqual(["nothing to change"]);
-  expect(await apply("earlier.yaml", {})).toEqual(["deleted key earlier"]);
+test("a rule ends in the form in which the cluster stores it", async () => {
+  const allow = ["purge,write,read:files/a", "all:files/b*", "all,bypass:other", "operate,observe:*"];
+  await apply("forms", { keys: [key("forms", { allow })] });
+  expect(await apply("forms", { keys: [key("forms", { allow })] })).toEqual(["nothing to change"]);
+  expect(await apply("forms", { keys: [key("forms")] })).toEqual(["changed key forms: allow"]);
+  expect((await keyNamed("forms")).allow).toEqual(["read:files"]);
 });
 
-test("a run that fails records what it has done, and still owes what it has not ended", async () => {
-  await apply("half.yaml", { name: "half", keys: [key("first")] });
+test("rights that may stem from an unrecorded state of the file are neither kept nor ended silently", async () => {
+  await fs.keys.create("earlier", { allow: ["read:files", "write:files"] });
+  expect(await apply("earlier", { keys: [key("earlier")] })).toEqual(refusal("earlier also has write:files"));
+  await fs.keys.set("earlier", { allow: ["read:files"] });
+  expect(await apply("earlier", { keys: [key("earlier")] })).toEqual(["nothing to change"]);
+  await fs.keys.set("earlier", { allow: ["read:files", "write:files"] });
+  expect(await apply("earlier", { keys: [key("earlier")] })).toContainEqual(expect.stringMatching(/also has write/));
+  expect(await apply("earlier", { keys: [] })).toEqual(["disabled key earlier"]);
+});
+
+test("a group that is in use, and a user whose service account is declared, cannot leave the file", async () => {
+  const file = { groups: [{ name: "ours", allow: ["read:docs"] }], keys: [key("owner")] };
+  await apply("needed", file);
+  await apply("account", { keys: [{ name: "account", parent: "owner" }] });
+  await fs.keys.create("member", { groups: ["ours"] });
+  expect(await apply("needed", { ...file, groups: [] })).toEqual(refusal("member still needs it"));
+  expect(await apply("needed", { ...file, keys: [] })).toEqual(refusal("account still needs it"));
+});
+
+test("a file cannot close what another one declares", async () => {
+  const policies = [{ name: "common", policy: { Statement: [statement("Allow", undefined, "open/*")] } }];
+  const buckets = [{ name: "open", public: "read", acl: "public-read" }, { name: "ajar" }];
+  await apply("opener", { buckets, policies, keys: [key("wanted"), key("anonymous", { allow: ["read:ajar"] })] });
+  for (const file of [
+    { buckets: [{ name: "open", public: "none" }] },
+    { buckets: [{ name: "open", policy: "none" }] },
+    { buckets: [{ name: "open", acl: "none" }] },
+    { buckets: [{ name: "ajar", public: "none" }] },
+    { keys: [key("wanted", { enabled: false })] },
+    { policies: [{ name: "common", policy: { Statement: [statement("Allow", undefined, "open/a")] } }] },
+  ])
+    expect(await apply("closer", file)).toEqual(refusal("the file opener declares"));
+});
+
+test("public access ends also after a tool has merged it with a folder, which stays public", async () => {
+  await apply("merged", { buckets: [{ name: "docs", public: "read" }] });
+  const Resource = ["arn:aws:s3:::docs/*", "arn:aws:s3:::docs/logos/*"];
+  const [given] = JSON.parse((await settingsOf("docs")).policy).Statement;
+  await fs.buckets.setSettings("docs", { policy: JSON.stringify({ Statement: [{ ...given, Resource }] }) });
+  await apply("merged", { buckets: [] });
+  expect(JSON.parse((await settingsOf("docs")).policy).Statement).toMatchObject([{ Resource: [Resource[1]] }]);
+});
+
+test("a Deny goes when it leaves the policy that gave it, and no other Deny does", async () => {
+  const [own, other] = ["own", "other"].map((path) => statement("Deny", "*", `hiding/${path}`));
+  const allowed = statement("Allow", "*", "hiding/*");
+  const declaring = (...Statement) => ({ buckets: [{ name: "hiding", policy: { Statement } }] });
+  await apply("hider", declaring(allowed, own));
+  await apply("other hider", declaring(other));
+  expect(await apply("hider", declaring(allowed, own))).toEqual(["nothing to change"]);
+  await apply("hider", declaring(allowed));
+  expect(JSON.parse((await settingsOf("hiding")).policy).Statement).toEqual([allowed, other]);
+});
+
+test("a run that fails still owes what it has not ended, and what it has granted", async () => {
+  await apply("half", { keys: [key("first")] });
   const keys = [key("second"), key("late", { expires: "2001-01-01T00:00:00Z" })];
-  const failed = await apply("half.yaml", { name: "half", keys });
-  expect(failed).toEqual(expect.arrayContaining(["created key second", "exit 2"]));
-  expect(await apply("half.yaml", { name: "half" })).toEqual(["deleted key first", "deleted key second"]);
+  expect(await apply("half", { keys })).toEqual(expect.arrayContaining(["created key second", "exit 2"]));
+  expect(await apply("half", { keys: [] })).toEqual(["disabled key first", "disabled key second"]);
 });
 
-test("a file is known in another checkout, after a rename and by its name, but is not mistaken for a namesake", async () => {
-  await apply("one/team.yaml", { keys: ["a1", "a2", "a3", "a4"].map((name) => key(name)) });
-  expect(await apply("namesake/team.yaml", { keys: [key("b1")] })).toEqual(["created key b1"]);
-  const three = ["a1", "a2", "a3"].map((name) => key(name));
-  expect(await apply("two/team.yaml", { keys: three })).toEqual(["deleted key a4"]);
-  expect(await apply("renamed.yaml", { name: "team a", keys: three })).toEqual(["nothing to change"]);
-  expect(await apply("any.yaml", { name: "team a", keys: [key("a1")] })).toEqual(["deleted key a2", "deleted key a3"]);
+test("records of 0.9.0 count if they have a name, and its command line cannot take over another file's", async () => {
+  await fs.buckets.create("old");
+  await bench.run(["bucket", "set", "old", "--public", "read"], { connectTo: () => cluster.client() });
+  for (const name of ["old-named", "old-unnamed"]) await fs.keys.create(name, { allow: ["read:files"] });
+  const grant = (kind, name, given) => ({ kind, name, text: JSON.stringify({ ...given, isCreator: true }) });
+  const record = (name, isNamed, grants) => ({ name, isNamed, place: "host:/old", buckets: ["old"], grants });
+  const keyGrant = (name) => grant("key", name, { allow: ["read:files"] });
+  const named = record("old", true, [grant("bucket", "old", { isPublic: true }), keyGrant("old-named")]);
+  await fs.access.setAppliedFile(named, { replaces: [] });
+  const replaces = [...(await fs.access.appliedFiles()).keys()];
+  await fs.access.setAppliedFile(record("old", false, [keyGrant("old-unnamed")]), { replaces });
+  expect(await apply("old", { buckets: [], keys: [] })).toEqual([
+    "changed bucket old: policy",
+    "disabled key old-named",
+  ]);
+  expect(await settingsOf("old")).toEqual({});
 });
 
-const file = (place, buckets, keys, name = place ? "a.yaml" : "standard input") => ({
-  ...{ name, isNamed: false, place, buckets, kinds: keys.length > 0 ? ["key"] : [] },
-  grants: keys.map((one) => ({ kind: "key", name: one })),
-});
-
-const withPolicy = (one) => ({ ...one, grants: [...one.grants, { kind: "policy", name: "p" }] });
-
-test.each([
-  ["a namesake that shares only a bucket", file("x", ["b"], ["k"]), file("y", ["b"], ["l"]), "refused"],
-  [
-    "that namesake, once it claims the name",
-    file("x", ["b"], ["k"]),
-    { ...file("y", ["b"], []), isNamed: true },
-    "same",
-  ],
-  [
-    "that namesake with another name",
-    file("x", ["b"], ["k"]),
-    { ...file("y", ["b"], [], "z"), isNamed: true },
-    "other",
-  ],
-  [
-    "a namesake that shares only `anonymous`",
-    file("x", [], ["anonymous", "k"]),
-    file("y", [], ["anonymous"]),
-    "refused",
-  ],
-  [
-    "a namesake that shares only a policy",
-    withPolicy(file("x", [], ["k"])),
-    withPolicy(file("y", [], ["l"])),
-    "refused",
-  ],
-  ["unrelated text at the same path", file("x", ["a"], ["k"]), file("x", ["b"], ["l"]), "refused"],
-  ["that text, once it claims the name", file("x", [], ["k"]), { ...file("x", [], ["l"]), isNamed: true }, "same"],
-  ["that text with another name", file("x", [], ["k"]), { ...file("x", [], ["l"], "z"), isNamed: true }, "other"],
-  ["another key for the same bucket at the same path", file("x", ["b"], ["k"]), file("x", ["b"], ["l"]), "same"],
-  ["a namesake by which nothing would end", file("x", ["b"], []), file("y", ["b"], ["k"]), "same"],
-  ["piped text that lacks a key", file("", [], ["k", "l"]), file("", [], ["k"]), "refused"],
-  ["piped text about the bucket alone", file("", ["b"], ["k"]), file("", ["b"], []), "other"],
-  ["piped text with another key for a bucket", file("", ["b"], ["k"]), file("", ["b"], ["l"]), "other"],
-])("%s", (_, record, now, outcome) => {
-  const find = () => findRecord(now, new Map([["id", record]])).own;
-  if (outcome === "refused") expect(find).toThrow(`add \`name: ${record.name}\``);
-  else expect(find()).toBe(outcome === "same" ? "id" : undefined);
+test("the caller's key cannot leave the file, and the root user outlasts it", async () => {
+  await fs.keys.create("root", { allow: ["all,operate:*"] });
+  await apply("bosses", { keys: [key("root", { allow: ["all,operate:*"] }), key("caller")] });
+  const client = await cluster.client();
+  jest.spyOn(client, "status").mockResolvedValue({ key: { name: "caller" } });
+  const input = ["{name: bosses, keys: []}"];
+  expect(await bench.run(["apply", "-"], { input, connectTo: async () => client })).toMatchObject({
+    code: 4,
+    err: expect.stringContaining("you are logged in with it"),
+  });
+  expect(await apply("bosses", { keys: [] })).toEqual(["disabled key caller"]);
 });

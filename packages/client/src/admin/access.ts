@@ -28,12 +28,11 @@ export interface GroupInfo {
 
 /** What `quorumfs apply` has recorded about one file. */
 export interface AppliedFile {
-  /** The name that the file gives itself, or else the last part of its path. */
+  /** The name that the file gives itself. Empty for the record of the keys that `apply` has disabled. */
   readonly name: string;
+  /** Only 0.9.0 records files without a name, and fills `place` and `buckets`. */
   readonly isNamed: boolean;
-  /** The machine and the path that it was last applied from; empty for standard input. */
   readonly place: string;
-  /** All buckets that it declares. */
   readonly buckets: readonly string[];
   /** `kind` is `bucket`, `key`, `role`, `group` or `policy`. The format of `text` is private to the command line. */
   readonly grants: readonly { readonly kind: string; readonly name: string; readonly text: string }[];
@@ -102,7 +101,7 @@ export interface Access {
   setGroup(name: string, group: Partial<Omit<GroupInfo, "name">>, options?: SetDocumentOptions): Promise<boolean>;
   /** @returns whether it existed. @throws QuorumError `precondition_failed` while it has members, or a role maps to it */
   deleteGroup(name: string, options?: SetDocumentOptions): Promise<boolean>;
-  /** By id. A caller that is no operator gets only those that are about nothing but buckets which it administers. */
+  /** By id. A caller that is no operator gets only the grants of the buckets that it administers. */
   appliedFiles(options?: OperationOptions): Promise<ReadonlyMap<string, AppliedFile>>;
   /** Stores a record, if one is given, in place of those with the ids in `replaces`. It changes no right. */
   setAppliedFile(

@@ -135,7 +135,11 @@ export function checkAnonymousRules(rules: readonly AccessRule[]): void {
 
 /** Nothing marks such a pair, and its key can have any name. But unlike a random one, it is hexadecimal. */
 export function isOfClusterSecret({ accessKey, secretKey }: KeyPair): boolean {
-  return /^QFS[\dA-F]{17}$/.test(accessKey) && /^[\da-f]{40}$/.test(secretKey);
+  return isAccessKeyOfClusterSecret(accessKey) && /^[\da-f]{40}$/.test(secretKey);
+}
+
+export function isAccessKeyOfClusterSecret(accessKey: string): boolean {
+  return /^QFS[\dA-F]{17}$/.test(accessKey);
 }
 
 /** For whoever has just given a user a new secret. */

@@ -2,6 +2,15 @@
 import { fileOfPrefix, storedPrefixes, writtenPrefix } from "../file/path-scope.js";
 import { type AccessRule, formatAccessRule, parseAccessRule } from "./access-rule.js";
 
+/** The stored form of a key's rule, in which `purge` and `bypass` have a rule of their own. */
+export function storedRules(rule: AccessRule): string[] {
+  // `all` includes `purge` without naming it.
+  const isAll = formatAccessRule(rule).startsWith("all");
+  const separate = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
+  const others = rule.rights.filter((right) => !separate.some((other) => other === right));
+  return [others, separate].filter(({ length }) => length > 0).map((rights) => formatAccessRule({ ...rule, rights }));
+}
+
 /** @throws QuorumError `invalid_argument` */
 export function storedAllow(written: readonly string[]): string[] {
   return written.flatMap((text) => {

@@ -296,7 +296,7 @@ test("S3 shows the rules of the key anonymous as the bucket's policy, and they e
 test("a key that administers a bucket sees and changes only the records of files about that bucket", async () => {
   const owner = await clientOf("keeper", "all:kept");
   const fileOf = (kind, name) => ({
-    name,
+    name: `${kind} ${name}`,
     isNamed: true,
     place: "",
     buckets: [],
@@ -309,6 +309,13 @@ test("a key that administers a bucket sees and changes only the records of files
     await expect(owner.access.setAppliedFile(file, { replaces: [] })).rejects.toMatchObject(denied);
   const replaces = [...(await admin.access.appliedFiles()).keys()];
   await expect(owner.access.setAppliedFile(undefined, { replaces })).rejects.toMatchObject(denied);
+
+  const [ofKey, ofBucket] = [fileOf("key", "kept"), fileOf("bucket", "kept")];
+  const mixed = { ...ofKey, name: "mixed", grants: [...ofKey.grants, ...ofBucket.grants] };
+  await admin.access.setAppliedFile(mixed, { replaces: [] });
+  const seen = { ...ofBucket, name: "mixed" };
+  expect([...(await owner.access.appliedFiles()).values()]).toContainEqual(seen);
+  await expect(owner.access.setAppliedFile(seen, { replaces: [] })).rejects.toThrow("another file is named mixed");
 });
 
 test("the last operator cannot be locked out, even if another one remains for a while", async () => {

@@ -25,6 +25,7 @@ import {
   type Random,
   refused,
   type Semaphore,
+  storedRules,
 } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
 import {
@@ -47,7 +48,6 @@ import { requireRevision } from "../revisions.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
 import { withDefaultPairOnLoopback } from "./default-pair.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
-import { storedRules } from "./key-store.js";
 import { KeyUse } from "./key-use.js";
 import { type Made, rowsToLink, rowsToLinkServer, rowsToLinkToken, rowsToUnlink, type Token } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";

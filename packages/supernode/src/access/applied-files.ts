@@ -1,15 +1,17 @@
 /**
  * Remembers what each file of `quorumfs apply` has granted, so that the next run can end what has left the file, on
- * whichever machine it runs. That run acts on the record with its own rights. So a record is open only to a caller that
- * could itself change everything in it.
+ * whichever machine it runs. That run acts on the record with its own rights. So a record can be changed only by a
+ * caller that could itself change everything in it.
  */
 import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import {
   may,
   mayInCluster,
   notAllowed,
   type Principal,
   QuorumError,
+  refused,
   type Route,
   type Semaphore,
   unaryRoute,
@@ -33,7 +35,15 @@ export function appliedFileRoutes({
 }): readonly Route[] {
   return [
     unaryRoute(IdentityServiceService.listAppliedFiles, async (_request, { principal }) => ({
-      files: new Map([...filesIn(access)].filter(([, file]) => isOpenTo(principal, file))),
+      files: new Map(
+        [...filesIn(access)].flatMap(([id, file]) => {
+          if (isOpenTo(principal, file)) return [[id, file] as const];
+          // Whoever administers a bucket must know which other files open it.
+          const grants = file.grants.filter(({ kind, name }) => kind === "bucket" && administers(principal, name));
+          const part: AppliedFile = { ...file, place: "", buckets: [], grants };
+          return file.isNamed && grants.length > 0 ? [[id, part] as const] : [];
+        }),
+      ),
     })),
     unaryRoute(IdentityServiceService.setAppliedFile, (request, { principal }) =>
       changes.run(async () => {
@@ -45,20 +55,28 @@ export function appliedFileRoutes({
   ];
 }
 
-/** @throws QuorumError `permission_denied`; `resource_exhausted` */
+/** @throws QuorumError `permission_denied`; `precondition_failed`; `resource_exhausted` */
 function rowsFor(
   { file, replaces }: SetAppliedFileRequest,
   files: ReadonlyMap<string, AppliedFile>,
   principal: Principal | undefined,
 ): Map<string, Uint8Array | undefined> {
-  const replaced = [...files].filter(([id]) => replaces.includes(id));
+  const isNamesake = (one: AppliedFile) => one.isNamed && file?.isNamed === true && one.name === file.name;
+  // The command line of 0.9.0 also asks to replace the records of other files that it takes for this one.
+  const replaced = [...files].filter(
+    ([id, one]) => replaces.includes(id) && (!file || !one.isNamed || isNamesake(one)),
+  );
+  const kept = [...files].filter(([id]) => !replaced.some(([other]) => other === id)).map(([, one]) => one);
   const touched = [...replaced.map(([, one]) => one), ...(file ? [file] : [])];
   if (!touched.every((one) => isOpenTo(principal, one))) throw notAllowed(principal, "to record what this file grants");
   const rows = new Map<string, Uint8Array | undefined>(replaced.map(([id]) => [prefix + id, undefined]));
   if (!file) return rows;
+  // A repeated call finds its own record.
+  if (kept.some((one) => isNamesake(one) && !isDeepStrictEqual(one, file)))
+    throw refused(`another file is named ${file.name}, or another run applies this one; rename it, or try again`);
   const bytesOf = (some: readonly AppliedFile[]) =>
     some.reduce((sum, one) => sum + AppliedFile.encode(one).finish().length, 0);
-  const after = [...[...files].flatMap(([id, one]) => (replaces.includes(id) ? [] : one)), file];
+  const after = [...kept, file];
   const isFull =
     bytesOf(after) > bytesMax ||
     (!mayInCluster(principal, "operate") && bytesOf(after.filter(isOfBuckets)) > othersBytesMax);
@@ -89,8 +107,13 @@ function isOfBuckets({ grants }: AppliedFile): boolean {
   return grants.length > 0 && grants.every(({ kind }) => kind === "bucket");
 }
 
+function administers(principal: Principal | undefined, bucket: string): boolean {
+  return may(principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
+}
+
 function isOpenTo(principal: Principal | undefined, file: AppliedFile): boolean {
-  const administers = (bucket: string) => may(principal, { action: "s3:PutBucketPolicy", bucket, isPartial: true });
   const buckets = [...file.buckets, ...file.grants.map(({ name }) => name)];
-  return mayInCluster(principal, "operate") || (isOfBuckets(file) && buckets.every(administers));
+  return (
+    mayInCluster(principal, "operate") || (isOfBuckets(file) && buckets.every((one) => administers(principal, one)))
+  );
 }

@@ -1,14 +1,13 @@
 /** Stores access keys, policies and groups in separate tables. */
 import {
   type AccessDocument,
-  type AccessRule,
   assert,
   type Disk,
-  formatAccessRule,
   type ItemHistory,
   type Log,
   parseAccessRule,
   type TableWrite,
+  storedRules,
 } from "@quorumfs/core";
 import { type AccessKey, AccessKeySecrets } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
@@ -117,15 +116,6 @@ export class KeyStore {
   #table(name: string): SealedTable {
     return new SealedTable(this.#disk.table(name));
   }
-}
-
-/** The stored form of a rule, in which `purge` and `bypass` have a rule of their own. */
-export function storedRules(rule: AccessRule): string[] {
-  // `all` includes `purge` without naming it.
-  const isAll = formatAccessRule(rule).startsWith("all");
-  const separate = rule.rights.filter((right) => right === "bypass" || (right === "purge" && !isAll));
-  const others = rule.rights.filter((right) => !separate.some((other) => other === right));
-  return [others, separate].filter(({ length }) => length > 0).map((rights) => formatAccessRule({ ...rule, rights }));
 }
 
 /** Earlier releases stored `all` for a rule with a prefix, although such a rule never includes `admin`. */

@@ -118,12 +118,11 @@ export interface ListAccessDocumentsResponse {
 }
 
 export interface AppliedFile {
-  /** The name that the file gives itself, or else the last part of its path. */
+  /** The name that the file gives itself. Empty for the record of the keys that `apply` has disabled. */
   name: string;
+  /** Only 0.9.0 records files without a name, and fills `place` and `buckets`. */
   isNamed: boolean;
-  /** The machine and the path that it was last applied from; empty for standard input. */
   place: string;
-  /** All buckets that it declares. */
   buckets: string[];
   grants: AppliedGrant[];
 }
@@ -153,7 +152,7 @@ export interface SetAppliedFileRequest {
   file?:
     | AppliedFile
     | undefined;
-  /** The ids of the records that are deleted. */
+  /** The ids of the records that are deleted. A file never takes the place of a named one with another name. */
   replaces: string[];
 }
 
@@ -2751,8 +2750,8 @@ export const IdentityServiceService = {
     responseDeserialize: (value: Buffer): ListAccessDocumentsResponse => ListAccessDocumentsResponse.decode(value),
   },
   /**
-   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
-   * about nothing but buckets which it administers.
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
+   * that it administers.
    */
   listAppliedFiles: {
     path: "/quorumfs.v1.IdentityService/ListAppliedFiles" as const,
@@ -2765,7 +2764,10 @@ export const IdentityServiceService = {
       asBuffer(ListAppliedFilesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListAppliedFilesResponse => ListAppliedFilesResponse.decode(value),
   },
-  /** Stores and deletes such records, and changes no right. Idempotent. */
+  /**
+   * Stores and deletes such records, and changes no right. Idempotent. Fails with `precondition_failed` if it would
+   * leave two records with one name.
+   */
   setAppliedFile: {
     path: "/quorumfs.v1.IdentityService/SetAppliedFile" as const,
     requestStream: false as const,
@@ -2853,11 +2855,14 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   /** All policies and groups, in order of name. */
   listAccessDocuments: handleUnaryCall<ListAccessDocumentsRequest, ListAccessDocumentsResponse>;
   /**
-   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
-   * about nothing but buckets which it administers.
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
+   * that it administers.
    */
   listAppliedFiles: handleUnaryCall<ListAppliedFilesRequest, ListAppliedFilesResponse>;
-  /** Stores and deletes such records, and changes no right. Idempotent. */
+  /**
+   * Stores and deletes such records, and changes no right. Idempotent. Fails with `precondition_failed` if it would
+   * leave two records with one name.
+   */
   setAppliedFile: handleUnaryCall<SetAppliedFileRequest, SetAppliedFileResponse>;
   /** How a request would be decided, and by which statement. */
   checkAccess: handleUnaryCall<CheckAccessRequest, CheckAccessResponse>;
@@ -2910,8 +2915,8 @@ export interface IdentityServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListAccessDocumentsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the records that are
-   * about nothing but buckets which it administers.
+   * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
+   * that it administers.
    */
   listAppliedFiles(
     request: ListAppliedFilesRequest,
@@ -2928,7 +2933,10 @@ export interface IdentityServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListAppliedFilesResponse) => void,
   ): ClientUnaryCall;
-  /** Stores and deletes such records, and changes no right. Idempotent. */
+  /**
+   * Stores and deletes such records, and changes no right. Idempotent. Fails with `precondition_failed` if it would
+   * leave two records with one name.
+   */
   setAppliedFile(
     request: SetAppliedFileRequest,
     callback: (error: ServiceError | null, response: SetAppliedFileResponse) => void,
