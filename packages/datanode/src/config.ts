@@ -322,8 +322,7 @@ export const flags = {
   "link-copies": {
     type: "boolean",
     default: true,
-    describe:
-      "Let a copied or moved file share its source's bytes on the disk; if off, the start gives each such file its own",
+    describe: "Let a copied or moved file share its source's bytes on the disk; if off, only new copies get their own",
   },
   "scrub-period": {
     type: "string",

@@ -14,7 +14,6 @@ import { Cluster } from "./cluster/cluster.js";
 import { witnessWaitOf } from "./cluster/witness/store-check.js";
 import { Epochs } from "./cluster/epochs.js";
 import { openLocalState } from "./cluster/local-state.js";
-import { linkPermit, restoreLinksMark } from "./cluster/store-migrations.js";
 import { clockPrecisionMs } from "./cluster/time/clock-round.js";
 import { Timekeeper } from "./cluster/time/timekeeper.js";
 import { createContent } from "./content/content.js";
@@ -40,7 +39,6 @@ import { Feed } from "./serve/feed/feed.js";
 import { noteLostJournal } from "./rebuild/lost-journal.js";
 import { Serving } from "./serve/serve.js";
 import { ChunkStore } from "./store/chunks/chunk-store.js";
-import { separateCopies } from "./store/chunks/separate-copies.js";
 import { OwedFiles } from "./store/chunks/debts/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { DiskWatch } from "./store/disk-watch.js";
@@ -116,10 +114,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   });
   const diskFault = () => diskWatch.fault;
 
-  const { links } = options.content;
-  const { fullBelow, linksCopies } = config;
-  await restoreLinksMark(disk, links);
-  if (!linksCopies) await separateCopies({ files: options.content, fullBelow, signal: options.signal, ...ports });
   const commitsAtStart = disk.commits;
   await noteLostJournal(disk);
   const local = await openLocalState({
@@ -127,7 +121,6 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     version,
     certificateId: options.certificateId,
     forgive: config.forgiveStore,
-    hasLinks: links?.exist,
     ...ports,
   });
   const epochs = new Epochs({ store: local.store, clock, log });
@@ -211,8 +204,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     jobs,
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
-    fullBelow,
-    allowLinks: linksCopies && links ? linkPermit(disk, links) : undefined,
+    fullBelow: config.fullBelow,
+    linksCopies: config.linksCopies,
     ...ports,
   });
   const auditOptions = options.auditFiles && {

@@ -26,10 +26,6 @@ export interface ContentShelves {
 
 /** Lets files share bytes. Each file is still read and removed by itself, and the bytes go with the last one. */
 export interface ContentLinks {
-  /** Whether any file may be linked. A release without links cannot read those. */
-  readonly exist: boolean;
-  /** Makes {@link exist} true, durably. Call it before {@link create}, and one call at a time. */
-  allow(): Promise<void>;
   /**
    * Like {@link ContentFiles.create}, for a file that begins with the first bytes of another, and has at most 8 KiB of
    * its own.
@@ -38,15 +34,8 @@ export interface ContentLinks {
    * is gone, has too many, or has yet to be re-encrypted
    */
   create(name: string, head: { readonly place: string; readonly bytes: number }): ContentDraft;
-  /** How much more space the files will take after {@link separate}. Looks at every linked file. */
-  sharedBytes(): Promise<number>;
-  /**
-   * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
-   * Nothing else may use the files meanwhile.
-   *
-   * @throws QuorumError `resource_exhausted`: the disk is full
-   */
-  separate(): AsyncIterable<{ readonly bytes: number; readonly isDamaged: boolean }>;
+  /** Whether the bytes of a file have another name too. False if the file is gone. */
+  isShared(place: string): Promise<boolean>;
 }
 
 /**

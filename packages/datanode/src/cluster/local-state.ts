@@ -24,14 +24,12 @@ export async function openLocalState(options: {
   readonly certificateId: string | undefined;
   /** Forgets that the cluster has refused the store. */
   readonly forgive: boolean;
-  /** Whether chunk files may be linked. */
-  readonly hasLinks?: boolean | undefined;
 }): Promise<LocalState> {
   const { disk, log, version, certificateId = "" } = options;
   checkStoreFormat(disk);
   const identity = await openIdentity(options);
   // Within the new run: as commits of the previous one, they would make an old copy of the store look newer.
-  await migrateStore(disk, { hasLinks: options.hasLinks === true });
+  await migrateStore(disk);
   const { incarnation, member } = identity;
   const self = new LocalNode({ incarnation, version, member, certificateId });
   const localPartitions = new LocalPartitions({ disk, self, log });

@@ -40,7 +40,7 @@ test.each([0, 1, 2, 3, 4])("a start that is killed after %i commits leaves the r
   const restarted = disk.crash();
   await open(restarted);
   expect(keysOf(restarted, "holdings")).toEqual(["format"]);
-  expect(formatOf(restarted)).toEqual([5]);
+  expect(formatOf(restarted)).toEqual([6]);
   expect(keysOf(restarted, "damaged")).toEqual(["r\0\0\0\x81a\xff", `r\0\0\0\x81b${replacement}`]);
   expect(keysOf(restarted, "records")).toHaveLength(3);
 });
@@ -53,10 +53,10 @@ test("migrations count for the new run, and are not repeated", async () => {
   expect(disk.commits).toBe(commits + 1);
 });
 
-test("a new store gets the format that 0.7.0 knows", async () => {
+test("a new store gets the format that allows links", async () => {
   const disk = new MemoryDisk();
   await open(disk);
-  expect(formatOf(disk)).toEqual([5]);
+  expect(formatOf(disk)).toEqual([6]);
 });
 
 test.each([[[7]], [[255, 7]]])("a store of format %j is refused, and left unchanged", async (format) => {

@@ -127,11 +127,11 @@ test("the space that is reported is the space on the disk", async () => {
   expect(Math.abs((await reportedMib()) - diskMib())).toBeLessThan(1);
 });
 
-test("--no-link-copies gives every copy its own bytes, and shares no more", async () => {
+test("--no-link-copies shares no more, and leaves the earlier copies as they are", async () => {
   const before = diskMib();
   environment.QUORUMFS_LINK_COPIES = "false";
   await cluster.restart();
-  expect(diskMib() - before).toBeGreaterThan(6 * 13);
+  expect(diskMib() - before).toBeLessThan(1);
   expect(await newMib(() => fs.copy("box/source", "box/separate"))).toBe(13);
   expect(Math.abs((await reportedMib()) - diskMib())).toBeLessThan(1);
   for (const [Key, options] of stored) await expectWhole(Key, options);

@@ -4,14 +4,14 @@
  *     000000/, 000001/, ...   the files, in directories ("shelves") that fill up in turn
  *     drafts/                 the file that is being rewritten; emptied at each start
  *     quarantine/             damaged files, kept for inspection
- *     has-links/              empty; present if files may share bytes (`linked-file-system.ts`)
+ *     has-links/              empty and unused; 0.9.0 makes it
  *
  * A file is written under its final name, since a rename would cost another commit of the file system's journal. It is
  * published once it and its shelf are synced, and is not listed until then. So a crash can leave an incomplete file,
  * but only at a place that no caller has been told.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import {
   assert,
@@ -28,7 +28,6 @@ import { DiskTrust } from "../content/disk-trust.js";
 import { FileDraft } from "../content/file-draft.js";
 import type { FileSystem, OpenDirectory, OpenFile } from "../content/file-system.js";
 import { filesOfEntries, linkedFileSystem } from "../content/linked-file-system.js";
-import { Links, linksMarker } from "../content/links.js";
 import { OpenFiles } from "../content/open-files.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
 import { Rewriter } from "../content/rewriter.js";
@@ -153,19 +152,11 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     // The rewriter may have passed the shelf of a new link, which would then keep a key that is about to be dropped.
     const mayLink = async (path: string) => !(await encryptedFiles?.isOutdated(path));
     const fileSystem = linkedFileSystem(encryptedFiles ?? plainFiles, { mayLink });
-    const rewriting = {
-      trust,
-      draft: `${directory}/drafts/rewritten`,
-      directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
-    };
-    this.links = new Links({
-      ...rewriting,
-      directory,
-      exist: existsSync(`${directory}/${linksMarker}`),
-      fileSystem: encryptedFiles ?? plainFiles,
+    this.links = {
       create: (name, { place, bytes }) =>
         this.#draft(name, (path) => fileSystem.createLinked(path, { path: `${directory}/${place}`, bytes })),
-    });
+      isShared: (place) => fileSystem.isShared(`${directory}/${place}`),
+    };
     this.#directory = directory;
     this.#fileSystem = fileSystem;
     this.space = watchedSpace(directory, (path) => fileSystem.space(path), options);
@@ -194,7 +185,9 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     this.#rewriter =
       encryptedFiles &&
       new Rewriter({
-        ...rewriting,
+        trust,
+        draft: `${directory}/drafts/rewritten`,
+        directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
         fileSystem: encryptedFiles,
         isBeingWritten: (path) => this.#shelves.isDraft(path),
         onReplaced: (path) => this.#closeCached(path),

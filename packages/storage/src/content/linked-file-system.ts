@@ -47,6 +47,8 @@ export interface LinkedFileSystem extends FileSystem {
    * @throws QuorumError `precondition_failed` if the link cannot be made, which casts no doubt on the disk
    */
   createLinked(path: string, head: FileHead): Promise<OpenFile>;
+  /** Whether the bytes of a file have another name too. False if the file is gone. */
+  isShared(path: string): Promise<boolean>;
 }
 
 /** @param options.mayLink asked with the path of the file that would get another name */
@@ -72,6 +74,13 @@ export function linkedFileSystem(
         await inner.unlink(linkOf(path)).catch(noop);
         throw error;
       }
+    },
+    async isShared(path) {
+      const inode = await inner
+        .inode(linkOf(path))
+        .catch(ifMissing(() => inner.inode(path)))
+        .catch(ignoreMissing);
+      return inode !== undefined && inode.names > 1;
     },
     open: (path, options) => inner.open(path, options).catch(ifMissing(() => openLinked(inner, path, options))),
     size: (path) => inner.size(path).catch(ifMissing(() => sizeOfLinked(inner, path))),

@@ -33,7 +33,6 @@ function open(name: string, options = {}) {
 }
 
 async function link(files: ContentFiles, name: string, place: string): Promise<string> {
-  await files.links.allow();
   const draft = files.links.create(name, { place, bytes: head.length });
   try {
     await draft.write(whole.subarray(head.length));
@@ -100,18 +99,13 @@ describe.each([
     }
   });
 
-  test("stays whole wherever its separation is killed, and the next one finishes", async () => {
-    const { files, fileSystem, source } = await withSource({ keys });
+  test("shares its bytes until the other name is gone", async () => {
+    const { files, source } = await withSource({ keys });
     const place = await link(files, "0b", source);
-    for (const name of await killedDuring(fileSystem, () => Array.fromAsync(files.links.separate()))) {
-      const restarted = open(name, { keys });
-      expect(whole.equals(await contentOf(restarted, place))).toBe(true);
-      await Array.fromAsync(restarted.links.separate());
-      expect(restarted.links.exist).toBe(false);
-      expect(readdirSync(join(root, name, "000000"))).toEqual(["0a", "0b"]);
-      await restarted.close();
-      expect(whole.equals(await contentOf(open(name, { keys }), place))).toBe(true);
-    }
+    const areShared = () => Promise.all([source, place].map((one) => files.links.isShared(one)));
+    expect(await areShared()).toEqual([true, true]);
+    await files.remove([source]);
+    expect(await areShared()).toEqual([false, false]);
   });
 
   test("can be salvaged, also from the quarantine and without its tail", async () => {
@@ -137,23 +131,20 @@ test.each(["EMLINK", "EPERM", "ENOTSUP", "EXDEV", "ENOSPC"])(
   },
 );
 
-test("a full disk refuses a link and a separation, and loses nothing", async () => {
+test("a full disk refuses a link, and loses nothing", async () => {
   const { files, fileSystem, source } = await withSource();
   const place = await link(files, "0b", source);
   fileSystem.failWhen(({ operation }) => (operation === "write" ? "ENOSPC" : undefined));
   await expect(link(files, "0c", source)).rejects.toMatchObject({ code: "resource_exhausted" });
-  await expect(Array.fromAsync(files.links.separate())).rejects.toMatchObject({ code: "resource_exhausted" });
-  expect(files.links.exist).toBe(true);
   expect(await placesOf(files)).toEqual([source, place]);
   expect(whole.equals(await contentOf(files, place))).toBe(true);
 });
 
-test("a damaged tail makes its file corrupt, and stops no separation", async () => {
+test("a damaged tail makes its file corrupt", async () => {
   const { files, source } = await withSource();
   const place = await link(files, "0b", source);
   truncateSync(join(root, "live", `${place}.tail`), 5);
   await expect(contentOf(files, place)).rejects.toMatchObject({ code: "corrupt" });
-  expect(await Array.fromAsync(files.links.separate())).toEqual([{ bytes: 0, isDamaged: true }]);
 });
 
 test.each([
@@ -170,20 +161,4 @@ test.each([
   const restarted = open("live");
   await restarted.quarantine(source);
   expect(await placesOf(restarted)).toEqual([]);
-});
-
-test("a full disk refuses the first link, and does not count as a failed one", async () => {
-  const { files, fileSystem, source } = await withSource();
-  fileSystem.failWhen(({ operation }) => (operation === "makeDirectory" ? "ENOSPC" : undefined));
-  await expect(link(files, "0b", source)).rejects.toMatchObject({ code: "resource_exhausted" });
-  fileSystem.failWhen(() => undefined);
-  expect(whole.equals(await contentOf(files, await link(files, "0b", source)))).toBe(true);
-});
-
-test("a separation that cannot write stops, and does not take the file for damaged", async () => {
-  const { files, fileSystem, source } = await withSource();
-  await link(files, "0b", source);
-  fileSystem.failWhen(({ operation }) => (operation === "write" ? "EIO" : undefined));
-  await expect(Array.fromAsync(files.links.separate())).rejects.toMatchObject({ code: "internal" });
-  expect(files.links.exist).toBe(true);
 });

@@ -115,8 +115,8 @@ export interface ChunkStoreOptions {
   readonly retireAfterMs: number;
   /** New content is refused when less than this fraction of the volume is free. */
   readonly fullBelow: number;
-  /** Resolves once the store says that it may have links. Without it, {@link ChunkStore.link} makes none. */
-  readonly allowLinks?: (() => Promise<void>) | undefined;
+  /** Whether {@link ChunkStore.link} may make links. */
+  readonly linksCopies?: boolean;
   /** Called when the disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
   readonly onDiskFailure: (error: QuorumError) => void;
 }
@@ -201,7 +201,7 @@ export class ChunkStore {
         const now = { ...opened, commits: disk.commits };
         return family ? fileNameIn(family, key, now) : newFileName(key, now, random);
       },
-      allowLinks: options.allowLinks,
+      linksCopies: options.linksCopies === true,
       log,
       onDiskError,
     });

@@ -71,8 +71,7 @@ export interface ChunkWriterOptions {
   readonly shared: SharedChunks;
   /** @param family that of the file whose bytes the new one shares */
   readonly newFileName: (chunkKey: Buffer, family?: string) => string;
-  /** Resolves once the store says that it may have links. Undefined if it makes none. */
-  readonly allowLinks: (() => Promise<void>) | undefined;
+  readonly linksCopies: boolean;
   readonly log: Log;
   readonly onDiskError: (error: QuorumError) => void;
 }
@@ -152,8 +151,8 @@ export class ChunkWriter {
 
   /** See `ChunkStore.link`. */
   async link({ source, key, content }: ChunkLink, signal: CancelSignal, sender: ChunkSender): Promise<boolean> {
-    const { index, files, reader, damage, diskSpace, shared, newFileName, allowLinks, onDiskError } = this.#options;
-    if (!files.links || !allowLinks || source.shard || key.shard) return false;
+    const { index, files, reader, damage, diskSpace, shared, newFileName, linksCopies } = this.#options;
+    if (!files.links || !linksCopies || source.shard || key.shard) return false;
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
     const sourceKey = chunkKeyBytes(source);
     await allFetched([index.tables.chunks.prefetcher?.keys([sourceKey]), index.prefetchForWrite(chunk.keyBytes)]);
@@ -162,7 +161,6 @@ export class ChunkWriter {
     if (typeof row !== "object" || !isSameContent(row, content) || index.chunk(chunk.keyBytes)) return false;
     const footer = await reader.footerOf({ keyBytes: sourceKey, row });
     if (!footer || damage.has(sourceKey)) return false;
-    await allowLinks().catch((error: unknown) => Promise.reject(reportWriteFailure(error, onDiskError)));
     const releaseBuffer = await this.#bufferSpace.acquire(blockBytes, signal);
     const releaseSpace = diskSpace.tryReserve(allocationBytes, false);
     if (!releaseSpace) {
@@ -345,6 +343,7 @@ export class ChunkWriter {
     await files.sync?.(place).catch((error: unknown) => {
       throw reportWriteFailure(error, onDiskError);
     });
+    const isShared = await files.links?.isShared(place);
     const adoption = await index.change((change) => {
       const row = change.chunk(keyBytes);
       const hasRow = typeof row === "object";
@@ -357,7 +356,7 @@ export class ChunkWriter {
       else change.addChunk(keyBytes, newRow);
       leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       // The store may have forgotten the file's family too.
-      if (files.links?.exist) shared.add(change, [{ key: keyBytes, place }]);
+      if (isShared) shared.add(change, [{ key: keyBytes, place }]);
       return { previousRow: row };
     });
     if (!adoption) return false;

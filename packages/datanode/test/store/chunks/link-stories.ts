@@ -1,6 +1,5 @@
 /** Chunks that share their bytes (PROTOCOL.md, "A copy shares its bytes"), in a real directory. */
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,8 +7,6 @@ import { bucketId, type ContentFiles } from "@quorumfs/core";
 import { openContentFiles } from "@quorumfs/storage";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
-import { linkPermit, migrateStore, restoreLinksMark } from "../../../src/cluster/store-migrations.js";
-import { separateCopies } from "../../../src/store/chunks/separate-copies.js";
 import { bytesOf, contentOf, keyOf, never, range, TestStore } from "./fixture.js";
 
 const bytes = bytesOf(1, 1_000_000);
@@ -25,17 +22,11 @@ class Bed {
   files: ContentFiles & { rewriteSome(sharersOf): Promise<unknown> };
   node: TestStore;
 
-  /** Starts as a DataNode does. */
   async start({ keys = undefined, linksCopies = true } = {}): Promise<void> {
     await this.stop();
     const { disk, clock } = this;
     const files = (this.files = openContentFiles({ directory: this.directory, keys, shelfFilesMax: 2 }));
-    const log = { info: () => undefined };
-    await restoreLinksMark(disk, files.links);
-    if (!linksCopies) await separateCopies({ files, fullBelow: 0, clock, log });
-    await migrateStore(disk, { hasLinks: files.links.exist });
-    const allowLinks = linksCopies ? linkPermit(disk, files.links) : undefined;
-    this.node = await TestStore.open({ disk, clock, files, allowLinks, fullBelow: 0 });
+    this.node = await TestStore.open({ disk, clock, files, linksCopies, fullBelow: 0 });
   }
 
   async stop(): Promise<void> {
@@ -60,10 +51,6 @@ class Bed {
     const paths = readdirSync(this.directory, { recursive: true }).map((name) => join(this.directory, name));
     const large = paths.filter((path) => statSync(path).size >= bytes.length && !path.includes("quarantine"));
     return [...new Map(large.map((path) => [statSync(path).ino, path])).values()];
-  }
-
-  get format(): number {
-    return this.disk.table("holdings").get(Buffer.from("format"))[0];
   }
 
   damage(): void {
@@ -174,7 +161,6 @@ export const stories = {
     await bed.stop();
     bed.disk = new MemoryDisk();
     await bed.start();
-    assert.equal(bed.format, 6, "0.8.0 would open the store");
     const { value: found } = await bed.node.store.quarantine.inspect(10, never).next();
     assert.deepEqual(
       found.map(({ piece }) => piece.key.owner),
@@ -222,34 +208,11 @@ export const stories = {
     assert(await bed.link(copy));
   }),
 
-  "a separation that has too little room takes none, and a moved file needs none": story(async (bed) => {
-    const separate = (freeBytes: number) => {
-      const files = { links: bed.files.links, space: () => ({ freeBytes, totalBytes: 1e9 }) };
-      return separateCopies({ files, fullBelow: 0, clock: bed.clock, log: { info: () => undefined } });
-    };
+  "a store that makes no more links keeps those that it has": story(async (bed) => {
     await bed.link(copy);
-    await bed.link(third);
-    await assert.rejects(separate(1.5 * bytes.length), /has no room .*it lacks 48\d KiB/);
-    assert.equal(bed.contentFiles.length, 1, "the disk was filled in vain");
-    await bed.drop(source);
-    await separate(1.5 * bytes.length);
-    await bed.assertWhole(copy, third);
+    await bed.start({ linksCopies: false });
+    assert.equal(await bed.link(third), false);
+    assert.equal(bed.contentFiles.length, 1);
+    await bed.assertWhole(source, copy);
   }),
-
-  "a store has the later format only while it may have links": story(
-    async (bed) => {
-      assert.equal(bed.format, 5);
-      await bed.link(copy);
-      assert.equal(bed.format, 6, "0.8.0 would open the store");
-      // As in a copy by a tool that leaves out empty directories.
-      rmSync(join(bed.directory, "has-links"), { recursive: true });
-      await bed.start({ keys: testKeys(), linksCopies: false });
-      assert.equal(bed.format, 5);
-      assert.equal(bed.contentFiles.length, 2);
-      assert.equal(bed.disk.table("chunk-links").count(), 0);
-      assert.equal(await bed.link(third), false);
-      await bed.assertWhole(source, copy);
-    },
-    { keys: testKeys() },
-  ),
 };

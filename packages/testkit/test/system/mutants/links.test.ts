@@ -6,7 +6,6 @@ import { withHarms } from "./mutant.js";
 const chunks = "datanode/src/store/chunks";
 const writer = `${chunks}/chunk-writer.ts`;
 const shared = `${chunks}/shared-chunks.ts`;
-const migrations = "datanode/src/cluster/store-migrations.ts";
 const [files, rewriter] = ["storage/src/adapters/content-files.ts", "storage/src/content/rewriter.ts"];
 
 const mutants = withHarms([
@@ -51,22 +50,6 @@ const mutants = withHarms([
     "!(await encryptedFiles?.isOutdated(path))",
     "true",
     /old key was linked/,
-  ],
-  [
-    "the format rises before a link",
-    "later format",
-    migrations,
-    "{ hasLinks: true }",
-    "{ hasLinks: false }",
-    /0.8.0 would open/,
-  ],
-  [
-    "the format follows the files",
-    "lost its rows",
-    migrations,
-    "migration(disk, files)",
-    "migration(disk, {})",
-    /0.8.0 would open/,
   ],
 ]).map((row) => ({ ...row, patches: [row] }));
 
