@@ -518,6 +518,8 @@ interface ReencryptionOptions {
     readonly lostChunks: number;
     readonly isTakingInventory?: boolean;
     sharersOf?(place: string): readonly string[];
+    /** Resolves once the links have been compared with the files. */
+    readonly linksChecked?: Promise<void>;
   };
   readonly jobs: Jobs;
   readonly clock: Clock;

@@ -614,10 +614,6 @@ interface ContentShelves {
 }
 /** Lets files share bytes. Each file is still read and removed by itself, and the bytes go with the last one. */
 interface ContentLinks {
-  /** Whether any file may be linked. A release without links cannot read those. */
-  readonly exist: boolean;
-  /** Makes {@link exist} true, durably. Call it before {@link create}, and one call at a time. */
-  allow(): Promise<void>;
   /**
    * Like {@link ContentFiles.create}, for a file that begins with the first bytes of another, and has at most 8 KiB of
    * its own.
@@ -632,18 +628,8 @@ interface ContentLinks {
       readonly bytes: number;
     },
   ): ContentDraft;
-  /** How much more space the files will take after {@link separate}. Looks at every linked file. */
-  sharedBytes(): Promise<number>;
-  /**
-   * Gives each linked file its own bytes, at the same place, and yields after each. At the end, {@link exist} is false.
-   * Nothing else may use the files meanwhile.
-   *
-   * @throws QuorumError `resource_exhausted`: the disk is full
-   */
-  separate(): AsyncIterable<{
-    readonly bytes: number;
-    readonly isDamaged: boolean;
-  }>;
+  /** Whether the bytes of a file have another name too. False if the file is gone. */
+  isShared(place: string): Promise<boolean>;
 }
 /**
  * Immutable files on one disk, for content that does not fit into records. The caller names each file (by a hash), and
@@ -4002,7 +3988,7 @@ export interface NodeLoadInfo {
   /** Fraction of one core. */
   readonly cpuFraction: number;
   readonly diskUsedBytes: number;
-  /** What new content may take. The reserve of `--full-below` counts as used. */
+  /** What new content may take. The reserve of `--full-below` counts as used, and copied files at their full size. */
   readonly diskFreeBytes: number;
   readonly residentBytes: number;
   readonly records: number;
@@ -4015,6 +4001,8 @@ export interface NodeLoadInfo {
   readonly uploadingBytes: number;
   /** Less than 5 % of the disk is free: the node takes no new content. */
   readonly full: boolean;
+  /** Present if its copied files would not fit at their full size: how much must be freed before it takes new content. */
+  readonly overbookedBytes?: number;
   readonly damage: DamageInfo;
   /** Undefined means that the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
@@ -4826,7 +4814,7 @@ export interface FileLoss {
 }
 /**
  * Disk space in bytes, with all copies and shards. Content that several share counts once, under the first of `current`,
- * `versions` and `snapshots`.
+ * `versions` and `snapshots`. A copied file counts at its full size.
  */
 export interface BucketParts {
   readonly current: number;
@@ -4861,7 +4849,7 @@ export interface BucketSpace extends UsedSpace<BucketParts> {
   /** Empty if the bucket was deleted. */
   readonly name: string;
 }
-/** One file system. Unless it compresses, the used, reserved, other and free bytes add up to its total. */
+/** One file system. Unless it compresses or is overbooked, the used, reserved, other and free bytes add up to its total. */
 export interface VolumeSpace extends UsedSpace<VolumeParts> {
   readonly host: string;
   /** The cluster's directories on it. */
@@ -4869,6 +4857,10 @@ export interface VolumeSpace extends UsedSpace<VolumeParts> {
   /** The DataNodes that use it. */
   readonly nodes: readonly number[];
   readonly totalBytes: number;
+  /** The part of `usedBytes` that is still empty: it is reserved for copied files, which share their bytes for now. */
+  readonly copiesBytes: number;
+  /** If the copied files would not fit at their full size: how much must be freed before new content is taken. Else 0. */
+  readonly overbookedBytes: number;
   /** Empty, but not for new content. */
   readonly reserveBytes: number;
   /** Used by other programs, by the file system itself, and by nodes that have not answered. */

@@ -371,6 +371,7 @@ export {
   manifestBytesMax,
   pieceBytesMax,
 } from "./content/manifest.js";
+export { MoveBudget } from "./content/move-budget.js";
 export { isOwnUpload, newOwnUpload, requestStemBytes } from "./content/own-upload.js";
 export {
   fateOf,

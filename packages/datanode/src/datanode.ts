@@ -205,6 +205,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
     fullBelow: config.fullBelow,
+    nodesOnVolume: parts,
     linksCopies: config.linksCopies,
     ...ports,
   });
@@ -371,7 +372,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       load: () => {
         const sample = serve.loadMeter.sample();
         const volumes = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
-        const load = withReserveUsed(volumes, config.fullBelow);
+        const load = withReserveUsed(volumes, { fullBelow: config.fullBelow, copiesBytes: chunks.copiesBytes });
         return {
           ...load,
           auditHandover: handover?.status ?? { isOwed: false, obstacle: "" },
@@ -412,6 +413,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     handover?.start();
     feed.start();
     maintain.start();
+    void chunks.checkLinks();
     log.info("datanode.serving", { node: nodeId, address, incarnation });
   });
   if (options.encryption) startReencryption({ ...options.encryption, spare, node: chunks, jobs, clock, log });

@@ -11,6 +11,7 @@ export {
   bucketTitle,
   describeBucketSpace,
   describeVolumeSpace,
+  overbookedText,
   spaceCaveats,
   type SpaceLine,
   volumeTitle,

@@ -1,6 +1,6 @@
 /** The lines of `quorumfs df`, for the terminal and the console. */
 import type { BucketParts, BucketSpace, SpaceReport, UsedSpace, VolumeSpace } from "@quorumfs/client";
-import { numbersText } from "@quorumfs/core";
+import { formatBytes, numbersText } from "@quorumfs/core";
 
 export interface SpaceLine {
   readonly title: string;
@@ -34,6 +34,7 @@ export function describeVolumeSpace(volume: VolumeSpace): readonly SpaceLine[] {
     { title: "set aside", bytes: setAside, freedBy: "`quorumfs quarantine empty`" },
     { title: "ballast", bytes: ballast, freedBy: "the server, when it needs the room to start" },
     { title: "ours in all", bytes: volume.usedBytes, freedBy: "", isSum: true },
+    { title: "of it, reserved for copies", bytes: volume.copiesBytes, freedBy: "deleting copied files" },
     { title: "reserve", bytes: volume.reserveBytes, freedBy: "a lower `--full-below`" },
     { title: "not ours", bytes: volume.otherBytes, freedBy: "deleting other programs' files" },
     { title: "free", bytes: volume.freeBytes, freedBy: "" },
@@ -61,14 +62,20 @@ export function volumeTitle({ host, paths, nodes }: VolumeSpace): string {
   return `${users} on ${host}: ${paths.join(", ")}`;
 }
 
+/** To follow the name of a disk or node. */
+export function overbookedText(bytes: number): string {
+  return `is overbooked by copied files, and accepts no new content until ${formatBytes(bytes)} are freed`;
+}
+
 export function bucketTitle({ id, name }: BucketSpace): string {
   return name || `(deleted bucket ${id})`;
 }
 
-/** Why the figures are less exact than usual. */
-export function spaceCaveats({ isCounting, missing }: SpaceReport): readonly string[] {
+/** Why the figures are less exact than usual, or do not add up. */
+export function spaceCaveats({ volumes, isCounting, missing }: SpaceReport): readonly string[] {
   const silent = missing.map(({ member }) => member).join(", ");
   return [
+    ...volumes.map((one) => one.overbookedBytes > 0 && `${volumeTitle(one)} ${overbookedText(one.overbookedBytes)}.`),
     isCounting && "A DataNode is still counting its records, so bytes may yet move between the lines.",
     silent && `No answer from ${silent}: that space is left out, or shown as not ours.`,
   ].flatMap((text) => text || []);

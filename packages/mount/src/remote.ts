@@ -13,6 +13,7 @@ import {
   pathBytesMax,
   pause,
   plaintextSizeOf,
+  MoveBudget,
   QuorumError,
   type Random,
 } from "@quorumfs/core";
@@ -295,6 +296,10 @@ export class Remote {
       if (code === "permission_denied" && !details.locked) this.#mayPurge = false;
       return false;
     }
+  }
+
+  newMoveBudget(): MoveBudget {
+    return new MoveBudget((options) => this.#cluster.status(options));
   }
 
   async copy(

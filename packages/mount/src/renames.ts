@@ -12,7 +12,7 @@ import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } f
 import { isEmptyDirectory } from "./listing.js";
 import type { Caller, OpenFiles } from "./open-files.js";
 import type { Heritage } from "./predecessors.js";
-import type { Call } from "./remote.js";
+import type { Call, Listed } from "./remote.js";
 
 interface Target {
   readonly path: string;
@@ -135,10 +135,10 @@ export class Renames {
       const edits = this.#inodes.at(path.slice(0, -1))?.unsavedTime() ?? {};
       markers.set(path, { marker, copy: await remote.copy(marker, renamed(path), { ifAbsent, edits }, caller) });
     };
-    async function* files(): AsyncGenerator<string> {
+    async function* files(): AsyncGenerator<Required<Listed>> {
       for await (const { path, file } of remote.walk(prefix, caller)) {
         if (path.endsWith("/")) await copyMarker(path, file).catch(ignoreMissing);
-        else yield path;
+        else yield { path, file };
         caller.onProgress();
       }
     }
@@ -178,7 +178,11 @@ export class Renames {
     if (!exists) throw new SystemError("ENOENT");
   }
 
-  async #moveFiles(files: AsyncGenerator<string>, renamed: (path: string) => string, caller: Caller): Promise<void> {
+  async #moveFiles(
+    files: AsyncGenerator<Required<Listed>>,
+    renamed: (path: string) => string,
+    caller: Caller,
+  ): Promise<void> {
     const { remote } = this.#context;
     const move = async (from: string): Promise<void> => {
       const [inode, to] = [this.#inodes.at(from), renamed(from)];
@@ -191,9 +195,10 @@ export class Renames {
       await this.#deleteCopied(from, file, caller);
       this.#files.locks.onMove({ from, to });
     };
+    const budget = remote.newMoveBudget();
     // The loops share one iterator, so the first that fails ends them all.
     const loops = Array.from({ length: movesMax }, async () => {
-      for await (const path of files) await move(path).catch(ignoreMissing);
+      for await (const { path, file } of files) await budget.run(file.size, () => move(path)).catch(ignoreMissing);
     });
     await Promise.allSettled(loops);
     await Promise.all(loops);

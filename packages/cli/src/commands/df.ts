@@ -33,7 +33,7 @@ export const df = command({
     const whole = await cluster.checkup.space(options);
     const report = bucket ? withOnly(bucket.id, whole) : whole;
     const blocks = bucket ? bucketBlocks(report) : clusterBlocks(report);
-    await printer.one(report, [...blocks, ...spaceCaveats(report)].join("\n\n"));
+    await printer.one(report, [...blocks, ...spaceCaveats(report).map(printable)].join("\n\n"));
     const failures = report.missing.map(
       ({ member, code, message }) => new QuorumError({ code, message: `${member}: ${message}` }),
     );

@@ -134,7 +134,7 @@ function spaceCells(space: NodeLoadInfo | undefined): readonly string[] {
     formatBytes(space.uploadingBytes),
     formatBytes(space.diskUsedBytes),
     formatBytes(space.diskFreeBytes),
-    space.full ? "FULL" : "no",
+    space.overbookedBytes ? `FULL, ${formatBytes(space.overbookedBytes)} over` : space.full ? "FULL" : "no",
     String(damagedCount(space.damage)),
     String(repairedCount(space.damage)),
   ];

@@ -20,6 +20,9 @@ export function totalLoad(loads: readonly NodeLoadInfo[]): NodeLoadInfo | undefi
     reclaimableBytes: a.reclaimableBytes + b.reclaimableBytes,
     uploadingBytes: a.uploadingBytes + b.uploadingBytes,
     full: a.full || b.full,
+    ...((a.overbookedBytes ?? b.overbookedBytes) && {
+      overbookedBytes: (a.overbookedBytes ?? 0) + (b.overbookedBytes ?? 0),
+    }),
     damage: {
       recordsDamaged: a.damage.recordsDamaged + b.damage.recordsDamaged,
       recordsRepaired: a.damage.recordsRepaired + b.damage.recordsRepaired,

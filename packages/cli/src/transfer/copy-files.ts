@@ -1,6 +1,13 @@
 /** The implementation of `cp` and `mv`. */
 import type { FileInfo, VoteInfo } from "@quorumfs/client";
-import { formatBytes, parseFileName, plaintextSizeOf, QuorumError, withPlaintextSize } from "@quorumfs/core";
+import {
+  formatBytes,
+  MoveBudget,
+  parseFileName,
+  plaintextSizeOf,
+  QuorumError,
+  withPlaintextSize,
+} from "@quorumfs/core";
 import type { Settings } from "@quorumfs/service/settings";
 import type { Input } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -53,6 +60,7 @@ export async function copyFiles(
   if (isDryRun) await requireBucket(context, splitRemote(operands.at(-1) ?? "").bucket);
   const options = { ...conditions, ifAbsent: values["if-absent"] };
   const rows = context.printer.rows<Row>({ line: (row) => lineOf(row, verb, isMany) });
+  const budget = new MoveBudget(async (options) => (await context.cluster()).status(options));
   try {
     await forEachFile(context, copies, {
       bytesOf: (copy) => (copy instanceof QuorumError ? 0 : copy.size),
@@ -69,13 +77,10 @@ export async function copyFiles(
           const existing = await checkTarget(context, to, options);
           return rows.add({ from, name: to, size, replaces: existing?.version, dryRun: true });
         }
-        const { file, ...vote } = await (verb === "move" ? moveRemote : copyRemote)(context, {
-          from,
-          to,
-          meter,
-          options,
-          judgement,
-        });
+        const remoteCopy = { from, to, meter, options, judgement };
+        const { file, ...vote } = await (verb === "move"
+          ? moveRemote(context, remoteCopy, budget)
+          : copyRemote(context, remoteCopy));
         context.printer.trace(vote.trace);
         await rows.add({ ...withPlaintextSize(file), ...vote, from });
       },

@@ -1,16 +1,20 @@
 /** What `mv` does beyond a copy: it gives the copy the lock of its source, and deletes the source. */
 import type { FileInfo, PutResult } from "@quorumfs/client";
-import { missingLock, parseFileName, QuorumError } from "@quorumfs/core";
+import { missingLock, type MoveBudget, parseFileName, QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import { copyRemote, type RemoteCopy } from "./copy-remote.js";
 import { notWhole } from "./judgement.js";
 
 /** Deletes the source once the copy is whole and durable, and only if nobody has written to it since before the copy began. */
-export async function moveRemote(context: Context, copy: RemoteCopy): Promise<PutResult> {
+export async function moveRemote(context: Context, copy: RemoteCopy, budget: MoveBudget): Promise<PutResult> {
+  const { file } = await (await context.cluster()).stat(copy.from, operationOptions(context));
+  await requireObjectLock(context, file, copy);
+  return budget.run(file.size, () => copyAndDelete(context, file, copy));
+}
+
+async function copyAndDelete(context: Context, file: FileInfo, copy: RemoteCopy): Promise<PutResult> {
   const { from, to } = copy;
   const cluster = await context.cluster();
-  const { file } = await cluster.stat(from, operationOptions(context));
-  await requireObjectLock(context, file, copy);
   const result = await copyRemote(context, copy);
   await carryLock(context, { original: file, copy: result.file }, copy);
   try {

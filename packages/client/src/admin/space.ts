@@ -99,16 +99,20 @@ function volumeSpaceOf(
   };
   const usedBytes = sum(Object.values(parts), (bytes) => bytes);
   const reserve = Math.max(0, ...[...withChunks, ...withRecords].map((content) => content.reserve));
-  const reserveBytes = Math.min(freeBytes, Math.round(totalBytes * reserve));
+  const copiesBytes = sum(withChunks, (content) => content.copiesBytes ?? 0);
+  const unbookedBytes = Math.max(0, freeBytes - copiesBytes);
+  const reserveBytes = Math.min(unbookedBytes, Math.round(totalBytes * reserve));
   const paths = [...new Set(measured.flatMap((one) => one.paths))].sort();
   return {
     host,
     paths: paths.filter((path) => !paths.some((outer) => path.startsWith(`${outer}/`))),
     nodes: answers.flatMap(({ node, volumes }) => (node && volumes.some((one) => one.id === id) ? node : [])),
     totalBytes,
+    copiesBytes,
+    overbookedBytes: sum(withChunks, (content) => content.overbookedBytes ?? 0),
     reserveBytes,
-    otherBytes: Math.max(0, totalBytes - freeBytes - usedBytes),
-    freeBytes: freeBytes - reserveBytes,
+    otherBytes: Math.max(0, totalBytes - freeBytes - (usedBytes - copiesBytes)),
+    freeBytes: unbookedBytes - reserveBytes,
     ...inBuckets,
     usedBytes,
     parts,

@@ -13,7 +13,7 @@ export interface NodeLoadInfo {
   /** Fraction of one core. */
   readonly cpuFraction: number;
   readonly diskUsedBytes: number;
-  /** What new content may take. The reserve of `--full-below` counts as used. */
+  /** What new content may take. The reserve of `--full-below` counts as used, and copied files at their full size. */
   readonly diskFreeBytes: number;
   readonly residentBytes: number;
   readonly records: number;
@@ -26,6 +26,8 @@ export interface NodeLoadInfo {
   readonly uploadingBytes: number;
   /** Less than 5 % of the disk is free: the node takes no new content. */
   readonly full: boolean;
+  /** Present if its copied files would not fit at their full size: how much must be freed before it takes new content. */
+  readonly overbookedBytes?: number;
   readonly damage: DamageInfo;
   /** Undefined means that the node has not compared anything yet. */
   readonly sync: SyncInfo | undefined;
@@ -132,6 +134,7 @@ export function toLoadInfo(load: Load): NodeLoadInfo {
     reclaimableBytes: load.reclaimableBytes,
     uploadingBytes: load.uploadingBytes,
     full: load.full,
+    ...(load.overbookedBytes !== undefined && { overbookedBytes: load.overbookedBytes }),
     damage: toDamageInfo(load.damage),
     sync: load.sync && toSyncInfo(load.sync),
     ...(load.coding && { coding: toCodingInfo([load.coding]) }),

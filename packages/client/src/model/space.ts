@@ -3,7 +3,7 @@ import type { WallDate } from "../adapters/wall-date.js";
 
 /**
  * Disk space in bytes, with all copies and shards. Content that several share counts once, under the first of `current`,
- * `versions` and `snapshots`.
+ * `versions` and `snapshots`. A copied file counts at its full size.
  */
 export interface BucketParts {
   readonly current: number;
@@ -42,7 +42,7 @@ export interface BucketSpace extends UsedSpace<BucketParts> {
   readonly name: string;
 }
 
-/** One file system. Unless it compresses, the used, reserved, other and free bytes add up to its total. */
+/** One file system. Unless it compresses or is overbooked, the used, reserved, other and free bytes add up to its total. */
 export interface VolumeSpace extends UsedSpace<VolumeParts> {
   readonly host: string;
   /** The cluster's directories on it. */
@@ -50,6 +50,10 @@ export interface VolumeSpace extends UsedSpace<VolumeParts> {
   /** The DataNodes that use it. */
   readonly nodes: readonly number[];
   readonly totalBytes: number;
+  /** The part of `usedBytes` that is still empty: it is reserved for copied files, which share their bytes for now. */
+  readonly copiesBytes: number;
+  /** If the copied files would not fit at their full size: how much must be freed before new content is taken. Else 0. */
+  readonly overbookedBytes: number;
   /** Empty, but not for new content. */
   readonly reserveBytes: number;
   /** Used by other programs, by the file system itself, and by nodes that have not answered. */

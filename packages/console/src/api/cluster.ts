@@ -171,6 +171,8 @@ export interface NodeLoad extends SampledLoad {
   readonly capacityBytes: number;
   /** Too little space is free, so it accepts no new content. */
   readonly full: boolean;
+  /** What must be freed, if its copied files would not fit at their full size. */
+  readonly overbookedBytes?: number | undefined;
   readonly chunks: number;
   /** Records and chunks that were found damaged so far and are not known to be repaired. */
   readonly damaged: number;

@@ -1,7 +1,7 @@
 /** The state of machines and of the cluster, in sentences. */
 import type { ClusterStatus } from "@quorumfs/client";
 import { authorityEnding, countText, durationText, waitText } from "@quorumfs/core";
-import { deadMachines } from "@quorumfs/diagnostics";
+import { deadMachines, overbookedText } from "@quorumfs/diagnostics";
 import type { ClusterView, Condition, ConditionLevel } from "../api/index.js";
 import type { Machine } from "./machines.js";
 import type { Availability } from "./outages.js";
@@ -138,7 +138,9 @@ function problemsOf({ view, subject, subjectAt, down, wait, slowness }: Machine)
   if (down > 0) addProblem("error", `has ${down} of its ${members.length} DataNodes down`);
   if (state === "suspect") addProblem("warning", "is missing heartbeats", subjectAt);
   if (slowness !== undefined) addProblem("warning", `is slow: ${slowness}`);
-  if (load?.full) addProblem("error", "is full and accepts no new content: free some space on it, or add DataNodes");
+  if (load?.overbookedBytes) addProblem("error", overbookedText(load.overbookedBytes));
+  else if (load?.full)
+    addProblem("error", "is full and accepts no new content: free some space on it, or add DataNodes");
   if (load?.damaged) {
     addProblem(
       "error",

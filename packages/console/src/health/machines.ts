@@ -70,6 +70,7 @@ function combineLoads(a: NodeLoad, b: NodeLoad): NodeLoad {
   return {
     eventLoopDelayMs: Math.max(a.eventLoopDelayMs, b.eventLoopDelayMs),
     full: a.full || b.full,
+    overbookedBytes: (a.overbookedBytes ?? 0) + (b.overbookedBytes ?? 0) || undefined,
     inFlight: a.inFlight + b.inFlight,
     cpuFraction: a.cpuFraction + b.cpuFraction,
     residentBytes: a.residentBytes + b.residentBytes,

@@ -23,12 +23,13 @@ export function nodeView(node: NodeInfo): NodeView {
 type Load = NonNullable<NodeInfo["load"]>;
 
 function nodeLoad(load: Load, capacityBytes: number): NodeLoad {
-  const { operationsPerSecond, full, chunks, damage } = load;
+  const { operationsPerSecond, full, overbookedBytes, chunks, damage } = load;
   return {
     ...sampledLoad(load),
     operationsPerSecond,
     capacityBytes,
     full,
+    overbookedBytes,
     chunks,
     damaged: unrepairedCount(damage),
   };

@@ -14,7 +14,6 @@ import { KeyFence } from "./files/key-fence.js";
 import { ManifestPages } from "./files/manifest-pages.js";
 import { NeededChunks } from "./files/needed-chunks.js";
 import { OwnerWalks } from "./files/owner-walks.js";
-import { storageFullError } from "../store/chunks/disk-space.js";
 import { VersionedChanges } from "./files/versioned-changes.js";
 import { Lister } from "./listing/lister.js";
 import { RangeQuorum } from "./listing/range-quorum.js";
@@ -60,7 +59,7 @@ export function createContent(options: ContentOptions) {
   const versions = new VersionedChanges({
     keyFence,
     checkRoomToRestore: (file) => {
-      if (chunks.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw storageFullError();
+      if (chunks.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw chunks.fullError;
     },
     coordinator,
     epochs,

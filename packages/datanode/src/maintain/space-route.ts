@@ -40,6 +40,8 @@ export function spaceRoute({ measureVolumes, store, chunks, digests, fullBelow }
       recordVolume,
       reserve: fullBelow,
       quarantineBytes: chunks.quarantine.usage.bytes,
+      copiesBytes: chunks.sharedBytes,
+      overbookedBytes: chunks.overbookedBytes,
       replicas: view.replicas,
       counting: digests.isCounting,
       buckets,

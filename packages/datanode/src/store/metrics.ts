@@ -53,8 +53,18 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
   });
   metrics.gauge({
     name: "quorumfs_datanode_volume_free_bytes",
-    help: "Bytes free on the volume of the data directory.",
-    read: one(({ dataVolume }) => dataVolume.space().freeBytes),
+    help: "Bytes free on the volume of the data directory, less those that are reserved for copied files.",
+    read: one(({ dataVolume, chunks }) => Math.max(0, dataVolume.space().freeBytes - chunks.copiesBytes)),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_reserved_for_copies_bytes",
+    help: "Bytes that this node keeps free, so that each copied file could have bytes of its own.",
+    read: one(({ chunks }) => chunks.sharedBytes),
+  });
+  metrics.gauge({
+    name: "quorumfs_datanode_overbooked_bytes",
+    help: "Bytes to free before this node takes new content, if its copied files would not fit at their full size.",
+    read: one(({ chunks }) => chunks.overbookedBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_volume_size_bytes",

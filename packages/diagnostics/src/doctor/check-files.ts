@@ -15,6 +15,7 @@ import {
 } from "@quorumfs/core";
 import { lacksOnlyCopies } from "../sync-obstacles.js";
 import { ownDisksOf } from "../disk-tolerance.js";
+import { overbookedText } from "../space-description.js";
 import { activeNodes, type Facts, nameIn, shortName } from "./facts.js";
 import { error, type CheckResult, faultsOrOk, warning } from "./finding.js";
 
@@ -132,15 +133,20 @@ export function checkSpace(facts: Facts): readonly CheckResult[] {
     const disk = volumeOf("disk", { usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes });
     const metadata = load.metadata && volumeOf("metadata disk", load.metadata);
     const fullest = metadata && metadata.used > disk.used ? metadata : disk;
-    return [{ id, name: shortName(node), full: load.full, used: disk.used, fullest }];
+    return [
+      { id, name: shortName(node), full: load.full, overbookedBytes: load.overbookedBytes, used: disk.used, fullest },
+    ];
   });
-  const faults = disks.flatMap(({ id, name, full, fullest: { what, used, freeBytes } }): readonly CheckResult[] => {
-    const space = `the ${what} of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
-    const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
-    const inodeHint = used < usedFractionWarn ? "; df -i shows whether it has run out of inodes" : "";
-    if (full) return [error(`${space}: the node accepts no new content`, advice + inodeHint, id)];
-    return used >= usedFractionWarn ? [warning(space, advice, id)] : [];
-  });
+  const faults = disks.flatMap(
+    ({ id, name, full, overbookedBytes, fullest: { what, used, freeBytes } }): readonly CheckResult[] => {
+      const space = `the ${what} of ${name} is ${percent(used)} full, with ${formatBytes(freeBytes)} free`;
+      const advice = "free some space, enlarge the disk, or add DataNodes and run quorumfs layout apply";
+      const inodeHint = used < usedFractionWarn ? "; df -i shows whether it has run out of inodes" : "";
+      if (overbookedBytes) return [error(`${name} ${overbookedText(overbookedBytes)}`, advice, id)];
+      if (full) return [error(`${space}: the node accepts no new content`, advice + inodeHint, id)];
+      return used >= usedFractionWarn ? [warning(space, advice, id)] : [];
+    },
+  );
   const usedFractions = disks.map((node) => node.used);
   const usedSpread = Math.max(0, ...usedFractions) - Math.min(1, ...usedFractions);
   if (faults.length === 0 && usedSpread > usedSpreadMax) {

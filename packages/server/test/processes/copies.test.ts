@@ -119,11 +119,11 @@ test.each([
 });
 
 async function reportedMib(): Promise<number> {
-  const { buckets } = await fs.checkup.space();
-  return buckets.find(({ name }) => name === Bucket).usedBytes / mib;
+  const { buckets, volumes } = await fs.checkup.space();
+  return (buckets.find(({ name }) => name === Bucket).usedBytes - volumes[0].copiesBytes) / mib;
 }
 
-test("the space that is reported is the space on the disk", async () => {
+test("the space that is reported is that on the disk, and that reserved for copies", async () => {
   expect(Math.abs((await reportedMib()) - diskMib())).toBeLessThan(1);
 });
 

@@ -19,6 +19,8 @@ const stallMs = 20_000;
 export interface BuiltPiece {
   readonly content: ChunkContent;
   readonly bytes: Uint8Array;
+  /** See `ChunkHeader.frees_space`. */
+  readonly freesSpace?: boolean;
 }
 
 export interface ChunkPushOptions extends BuiltPiece {
@@ -35,7 +37,8 @@ export interface ChunkPushOptions extends BuiltPiece {
  * @throws QuorumError the other node's error: `unavailable` if its layout does not make it a replica, or
  * `resource_exhausted`; `cancelled` by `signal`
  */
-export async function pushChunk({ channel, key, content, bytes, clock, signal }: ChunkPushOptions): Promise<void> {
+export async function pushChunk(options: ChunkPushOptions): Promise<void> {
+  const { channel, key, content, bytes, freesSpace, clock, signal } = options;
   const stream = channel.duplex(ChunkServiceService.writeChunk, { signal });
   const steps: ("proceed" | "stored")[] = [];
   let failure: QuorumError | undefined;
@@ -69,7 +72,7 @@ export async function pushChunk({ channel, key, content, bytes, clock, signal }:
     // Only a shard has `whole`: the size and block checksums of the chunk that it belongs to.
     const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
     const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
-    stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole } } });
+    stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole, freesSpace } } });
     await until(() => steps.length > 0);
     if (steps.shift() === "stored") return stream.end();
     for (let at = 0; at < bytes.length; at += pieceBytes) {

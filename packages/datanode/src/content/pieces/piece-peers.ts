@@ -168,7 +168,7 @@ export class PiecePeers {
   async write(node: NodeId, key: ChunkKey, piece: BuiltPiece, signal: CancelSignal): Promise<void> {
     const { chunks, isLocal, clock } = this.#options;
     if (!isLocal(node)) return pushChunk({ ...piece, channel: this.#peer(node).bulk, key, clock, signal });
-    const write = await chunks.begin(key, piece.content, signal);
+    const write = await chunks.begin(key, piece.content, signal, { fromClient: false, freesSpace: piece.freesSpace });
     if (write === "held") return;
     await write.write(piece.bytes);
     await write.commit();

@@ -1,5 +1,13 @@
 /** Stores copies and shards on the nodes that lack them. */
-import { compareBallots, includesPiece, type NodeId, type PiecePlace, sameShard, Semaphore } from "@quorumfs/core";
+import {
+  compareBallots,
+  includesPiece,
+  type NodeId,
+  type PiecePlace,
+  sameScheme,
+  sameShard,
+  Semaphore,
+} from "@quorumfs/core";
 import { plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
 import type { OwnerWalks } from "../../content/files/owner-walks.js";
@@ -77,8 +85,9 @@ export class PieceDelivery {
     return this.#chunkSlots.run(async () => {
       await jobs.get(job).spend(finding.content?.size ?? 0, signal);
       const built = await this.#build(finding, places, signal);
+      const freesSpace = isShrinking(finding);
       const writes = places.map(async ({ node, shard }, at) => {
-        if (built[at]) await pieces.write(node, { ...finding.task.chunk, shard }, built[at], signal);
+        if (built[at]) await pieces.write(node, { ...finding.task.chunk, shard }, { ...built[at], freesSpace }, signal);
       });
       await Promise.allSettled(writes);
       await Promise.all(writes);
@@ -102,4 +111,11 @@ export class PieceDelivery {
       }),
     );
   }
+}
+
+/** Whether the pieces that can go once the chunk's target is complete are larger than that target. */
+function isShrinking({ reported, step: { target } }: Finding): boolean {
+  const sizeOf = (pieces: readonly PiecePlace[]) => pieces.reduce((sum, { shard }) => sum + 1 / (shard?.data ?? 1), 0);
+  const surplus = reported.filter(({ shard }) => !target.some((place) => sameScheme(place.shard, shard)));
+  return sizeOf(surplus) > sizeOf(target);
 }

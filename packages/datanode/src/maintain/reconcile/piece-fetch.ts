@@ -10,6 +10,7 @@ import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import { lacksRoomText } from "../../store/chunks/disk-space.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";
 import type { Finding, SurveyOptions } from "./survey.js";
@@ -103,8 +104,8 @@ export class PieceFetch {
     if (source?.shard && source.kept) return { failure: `${view.nameOf(source.node)} has yet to hand over a shard` };
     try {
       // The disk may be full of the very chunks that it is asked for.
-      if (chunks.isFull)
-        return content && (await chunks.adopt(key, content)) ? "done" : { failure: "the disk is nearly full" };
+      if (chunks.lacksRoomFor((content?.size ?? chunkBytesMax) / (lack.shard?.data ?? 1)))
+        return content && (await chunks.adopt(key, content)) ? "done" : { failure: lacksRoomText };
       const known = reported.toSorted((a, b) => Number(b.kept) - Number(a.kept));
       await this.#withMemory(content?.size, () =>
         this.#restore(key, {

@@ -26,6 +26,8 @@ export interface ReencryptionOptions {
     readonly lostChunks: number;
     readonly isTakingInventory?: boolean;
     sharersOf?(place: string): readonly string[];
+    /** Resolves once the links have been compared with the files. */
+    readonly linksChecked?: Promise<void>;
   };
   readonly jobs: Jobs;
   readonly clock: Clock;
@@ -48,7 +50,10 @@ export function startReencryption(options: ReencryptionOptions): void {
   job.worker({ retryLongestMs, work }).start();
 
   async function work(signal: AbortSignal): Promise<boolean> {
-    if (!(await encrypt("records", signal)) || !(await encrypt("chunks", signal))) return false;
+    if (!(await encrypt("records", signal))) return false;
+    // A file that has just been rewritten looks unshared for a moment.
+    await node.linksChecked;
+    if (!(await encrypt("chunks", signal))) return false;
     for (let step; (step = await options.spare?.rewriteSome());) {
       await job.spend(step.bytes, signal);
       if (signal.aborted) return false;

@@ -21,7 +21,7 @@ export interface LoadMeterOptions {
   /** The chunks that clients have read and written. */
   readonly transfers: Pick<TrafficCounts, "bytesRead" | "bytesWritten">;
   readonly replica: LocalReplica;
-  readonly chunks: Pick<ChunkStore, "usage" | "isFull">;
+  readonly chunks: Pick<ChunkStore, "usage" | "isFull" | "overbookedBytes">;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly probe: Probe;
@@ -57,13 +57,16 @@ export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space
   return { ...load, metadata, diskUsedBytes: totalBytes - freeBytes, diskFreeBytes: freeBytes };
 }
 
-/** Counts the reserve as used, so that what is free is what new content may take, as in `quorumfs df`. */
-export function withReserveUsed(load: Load, fullBelow: number): Load {
-  const beyondReserve = ({ usedBytes, freeBytes }: MetadataSpace): MetadataSpace => {
-    const reserveBytes = Math.min(freeBytes, Math.round((usedBytes + freeBytes) * fullBelow));
+/** Counts the reserve and the room for copies as used, so that what is free is what new content may take, as in `df`. */
+export function withReserveUsed(
+  load: Load,
+  { fullBelow, copiesBytes }: { readonly fullBelow: number; readonly copiesBytes: number },
+): Load {
+  const beyondReserve = ({ usedBytes, freeBytes }: MetadataSpace, extraBytes = 0): MetadataSpace => {
+    const reserveBytes = Math.min(freeBytes, Math.round((usedBytes + freeBytes) * fullBelow) + extraBytes);
     return { usedBytes: usedBytes + reserveBytes, freeBytes: freeBytes - reserveBytes };
   };
-  const disk = beyondReserve({ usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes });
+  const disk = beyondReserve({ usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes }, copiesBytes);
   const metadata = load.metadata && { metadata: beyondReserve(load.metadata) };
   return { ...load, ...metadata, diskUsedBytes: disk.usedBytes, diskFreeBytes: disk.freeBytes };
 }
@@ -127,6 +130,7 @@ export class LoadMeter {
       reclaimableBytes: usage.reclaimableBytes,
       uploadingBytes: usage.uploadingBytes,
       full: chunks.isFull,
+      overbookedBytes: chunks.overbookedBytes || undefined,
       damage: damage(),
       sync: sync(),
       coding: this.#options.coding?.(),

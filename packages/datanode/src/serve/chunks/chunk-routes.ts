@@ -199,14 +199,14 @@ class ChunkService {
   #begin(
     key: ChunkKey,
     content: ChunkContent,
-    { shortLease }: ChunkHeader,
+    { shortLease, freesSpace }: ChunkHeader,
     call: CallContext,
     source?: ChunkKey,
   ): Promise<"held" | ChunkWrite> {
     const { chunks, context } = this.#options;
     const bucket = context.bucket(key.owner.bucket);
     const mustCompare = bucket?.store && hasTwin(bucket) && !isNodeCall(call);
-    const sender = { fromClient: !isFromNode(call), shortLease };
+    const sender = { fromClient: !isFromNode(call), shortLease, freesSpace };
     const write = () => chunks.begin(key, content, call.signal, sender);
     const begin: BeginWrite = source
       ? async () => ((await chunks.link({ source, key, content }, call.signal, sender)) ? "held" : write())

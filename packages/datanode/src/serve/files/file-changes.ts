@@ -17,7 +17,6 @@ import { decodeManifest } from "@quorumfs/rpc";
 import type { TagCheck } from "@quorumfs/security";
 import { quotaError } from "../../cluster/quota.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { storageFullError } from "../../store/chunks/disk-space.js";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
 import type { CancelOperation, Done, MutateResult, MutateRequest } from "../../vote/coordinator/operations.js";
 import type { LocalReplica } from "../../vote/replica/local-replica.js";
@@ -127,8 +126,8 @@ export class FileChanges {
   #refuseForSpace(request: ChangeRequest, done: Done<ChangeResult>): CancelOperation {
     const { chunks, coordinator, largePuts, self } = this.#options;
     const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout((node) => node === self(), request);
-    if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, storageFullError(), done);
-    return failWith(isFinal ? storageFullError() : nearlyFull(self()), done);
+    if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, chunks.fullError, done);
+    return failWith(isFinal ? chunks.fullError : nearlyFull(self()), done);
   }
 
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
@@ -205,7 +204,7 @@ export interface FileChangesOptions {
   readonly notices: KeepNotices;
   readonly ownerWalks: Pick<OwnerWalks, "announce">;
   readonly replica: Pick<LocalReplica, "manifestOf">;
-  readonly chunks: Pick<ChunkStore, "isFull" | "isReserveSpent" | "expectsSpace">;
+  readonly chunks: Pick<ChunkStore, "isFull" | "isReserveSpent" | "expectsSpace" | "fullError">;
   readonly coordinator: Pick<Coordinator, "hasRoomWithout">;
   /** The number of this node. */
   readonly self: () => number;

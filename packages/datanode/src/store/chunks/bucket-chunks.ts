@@ -6,7 +6,7 @@ import { schemeWidthOf } from "./chunk-key.js";
 import type { ChunkRow } from "./chunk-rows.js";
 
 /** The unit in which ext4, XFS, btrfs, APFS and tmpfs usually allocate. */
-export const allocationBytes = 4096;
+const allocationBytes = 4096;
 
 export interface ChunkCounters {
   /** The size of the copies and shards that are not retired, and the disk space of their files. */

@@ -30,8 +30,6 @@ const rowsPerTurn = 1024;
 /** Rows whose lookups in other tables are fetched together. Each may take a seek, which clients queue behind. */
 const lookupsPerStep = 32;
 
-export const linksTable = "chunk-links";
-
 export interface ChunkTables {
   readonly chunks: Table;
   readonly places: Table;
@@ -66,6 +64,7 @@ export interface ChunkIndexOptions {
   readonly onLateChunk: (key: Buffer) => void;
   readonly onAdded: IndexChangeOptions["onAdded"];
   readonly onDropped: IndexChangeOptions["onDropped"];
+  readonly onFileLeft: IndexChangeOptions["onFileLeft"];
   /** Called once if a commit fails; the index then accepts no further changes. */
   readonly onFailure: (error: QuorumError) => void;
 }
@@ -87,6 +86,8 @@ export class ChunkIndex {
    * another DataNode relies on these copies.
    */
   readonly newUploads = new Set<string>();
+  /** False if the start has to count `totals.sharedBytes`. */
+  hasLoadedSharedBytes = false;
   readonly #options: ChunkIndexOptions;
   readonly #changeOptions: IndexChangeOptions;
   readonly #summary: ChunkSummary;
@@ -115,7 +116,7 @@ export class ChunkIndex {
       digests: disk.table("chunk-digests"),
       debts: disk.table("chunk-debts"),
       summary: disk.table("chunk-summary"),
-      links: disk.table(linksTable),
+      links: disk.table("chunk-links"),
     };
     this.digests = new KeptDigests(this.tables.digests, options.partitionOf);
     this.#summary = new ChunkSummary({
@@ -139,6 +140,7 @@ export class ChunkIndex {
       onLateChunk,
       onAdded: options.onAdded,
       onDropped: options.onDropped,
+      onFileLeft: options.onFileLeft,
       onDamagedRow: () => this.noteDamagedRow(),
     };
   }
@@ -151,6 +153,7 @@ export class ChunkIndex {
   loadSummary(): boolean {
     if (!this.hasSummary || !this.#summary.load()) return false;
     Object.assign(this.totals, this.#summary.totals);
+    this.hasLoadedSharedBytes = this.#summary.hasSharedBytes;
     return true;
   }
 

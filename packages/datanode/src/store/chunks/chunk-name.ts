@@ -35,11 +35,6 @@ export function familyOf(place: string): string {
   return place.slice(-familyDigits);
 }
 
-/** How many commits its store had made when the file was written. */
-export function commitsIn(place: string): number {
-  return Number.parseInt(namePattern.exec(place)?.[3] ?? "0", 16);
-}
-
 export function keyHashOf(chunkKey: Uint8Array): string {
   return createHash("sha256").update(chunkKey).digest("hex").slice(0, keyHashDigits);
 }

@@ -6,7 +6,6 @@ import type { ChunkIndex } from "./chunk-index.js";
 import { bucketPartOf } from "./chunk-key.js";
 import { openChunkRow, openLeaseRow } from "./chunk-rows.js";
 import { pageOf, prefixRange, wholeTable } from "./row-range.js";
-import type { SharedSpace } from "./shared-chunks.js";
 
 /** The sum of a bucket's leases. `copyBytes` and `codedBytes` are as in {@link ChunkCounters}. */
 const noLeases = { runningBytes: 0, lapsedBytes: 0, copyBytes: 0, codedBytes: 0, untilMs: 0 };
@@ -15,13 +14,11 @@ type Leases = typeof noLeases;
 /** Reads two rows for each unfinished upload, and none for the other chunks. */
 export async function chunkSpaceOf(
   index: ChunkIndex,
-  shared: ReadonlyMap<BucketId, SharedSpace>,
   { clock, retireAfterMs }: { readonly clock: Clock; readonly retireAfterMs: number },
 ): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
   const leases = await leasesByBucket(index, expiryTimeMs(clock));
   const space = new Map<BucketId, ChunkSpace>();
-  for (const [bucket, ofAllNames] of index.buckets) {
-    const counters = withoutShared(ofAllNames, shared.get(bucket));
+  for (const [bucket, counters] of index.buckets) {
     const leased = leases.get(bucket) ?? noLeases;
     const uploadBytes = onDisk(leased.runningBytes, counters);
     const leasedBytes = onDisk(leased.runningBytes + leased.lapsedBytes, counters);
@@ -37,13 +34,6 @@ export async function chunkSpaceOf(
     });
   }
   return space;
-}
-
-/** The survey of shared chunks can be behind the counters. */
-function withoutShared(counters: ChunkCounters, shared: SharedSpace | undefined): ChunkCounters {
-  if (!shared) return counters;
-  const diskBytes = Math.max(0, counters.diskBytes - shared.diskBytes);
-  return { ...counters, diskBytes, retiredDiskBytes: Math.max(0, counters.retiredDiskBytes - shared.retiredDiskBytes) };
 }
 
 /** A lease can be ahead of the counters while its commit runs. */

@@ -115,6 +115,8 @@ export interface ChunkStoreOptions {
   readonly retireAfterMs: number;
   /** New content is refused when less than this fraction of the volume is free. */
   readonly fullBelow: number;
+  /** The DataNodes of this machine that use the volume; 1 by default. */
+  readonly nodesOnVolume?: number;
   /** Whether {@link ChunkStore.link} may make links. */
   readonly linksCopies?: boolean;
   /** Called when the disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
@@ -142,6 +144,7 @@ export class ChunkStore {
   readonly #reaper: Reaper;
   readonly #inventory: Inventory;
   readonly #diskSpace: DiskSpace;
+  readonly #linksCheck = Promise.withResolvers<void>();
   #isOpen = false;
   #failure: QuorumError | undefined;
   #closing: Promise<void> | undefined;
@@ -160,18 +163,28 @@ export class ChunkStore {
       partitionOf,
       onAdded: (change, key, bytes) => owed.onPiece(change, key, bytes),
       onDropped: (change, key) => owed.onDropped(change, key),
+      onFileLeft: (change, row) => shared.remove(change, row),
       onLateChunk: (key) => this.#keeper.onLateChunk(key),
       onFailure: (error) => this.#fail(error),
     });
     const owed = (this.owed = new OwedChunks({ index, clock, partitionOf, belongsHere, hasStore, holdsShard }));
-    const shared = (this.#shared = new SharedChunks(index, clock, (): boolean => !this.quarantine.isEmpty));
+    const shared = (this.#shared = new SharedChunks(index));
     const damage = new ChunkDamage(index, shared, log);
     const onUse = (uploadKey: Buffer): void => reaper.recordUse(uploadKey);
     const cache = new CachePolicy(clock);
     const adopt = (chunk: ChunkKey) => writer.adopt(chunk);
     const reader: ChunkReader = new ChunkReader({ index, files, damage, cache, onUse, adopt });
-    const { expectsKeep = () => false } = options;
-    const diskSpace: DiskSpace = new DiskSpace({ files, disk, clock, fullBelow, expectsKeep, reaper: () => reaper });
+    const { expectsKeep = () => false, nodesOnVolume = 1 } = options;
+    const diskSpace: DiskSpace = new DiskSpace({
+      files,
+      disk,
+      clock,
+      fullBelow,
+      nodesOnVolume,
+      expectsKeep,
+      sharedBytes: () => index.totals.sharedBytes,
+      reaper: () => reaper,
+    });
     const validityMs = (this.receiptValidityMs = receiptValidityMs(options));
     const receipts = new ReceiptIssuer({ self, newUploads: index.newUploads, validityMs, clock, random });
     this.receipts = receipts;
@@ -180,7 +193,6 @@ export class ChunkStore {
       diskSpace,
       index,
       receipts,
-      shared,
       jobs: options.jobs,
       files,
       reader,
@@ -192,7 +204,7 @@ export class ChunkStore {
     const onDiskError = (error: QuorumError) => this.#fail(error);
     const drop = (select: () => readonly ChunkKey[]) => this.#drop(select);
     this.pieces = new LocalPieces({ index, damage, drop });
-    const onFilesDeleted = () => diskSpace.onFilesDeleted();
+    const onFilesDeleted = () => diskSpace.resample();
     const quarantine = (this.quarantine = new ChunkQuarantine({ index, files, reader, opened, onFilesDeleted }));
     const parts = { index, files, reader, damage, cache, leases, receipts, diskSpace, quarantine, shared };
     const writer = new ChunkWriter({
@@ -225,6 +237,7 @@ export class ChunkStore {
     const store = new ChunkStore(options);
     await store.owed.load();
     const { unindexed, lost } = await store.#inventory.take();
+    if (!store.#index.hasLoadedSharedBytes) store.#index.totals.sharedBytes = await store.#shared.count();
     store.quarantine.open(unindexed);
     store.#damage.markLost(lost);
     store.#isOpen = true;
@@ -261,6 +274,19 @@ export class ChunkStore {
     return this.#writer.link(link, signal, sender);
   }
 
+  /** Compares the links that the rows know of with the files, once. Call it only once the cluster has checked the store. */
+  async checkLinks(): Promise<void> {
+    const { links } = this.#options.files;
+    if (links) await this.#shared.tidy(links);
+    this.#diskSpace.resample();
+    this.#linksCheck.resolve();
+  }
+
+  /** Resolves after {@link checkLinks}, or when the store closes. */
+  get linksChecked(): Promise<void> {
+    return this.#linksCheck.promise;
+  }
+
   /** The places of the other files that have the same bytes on the disk as this one. */
   sharersOf(place: string): readonly string[] {
     return this.#shared.sharersOf(place).map(({ row }) => row.place);
@@ -268,10 +294,9 @@ export class ChunkStore {
 
   /**
    * Replaces a damaged chunk with a good copy. `commit` verifies the copy by reading it back, and quarantines the
-   * damaged file; it does nothing if the chunk is no longer needed by then. A repair may use the disk's reserved free
-   * space.
+   * damaged file, or deletes it on a full disk; it does nothing if the chunk is no longer needed by then.
    *
-   * @throws QuorumError as {@link begin}, except that a nearly full disk is not an error
+   * @throws QuorumError as {@link begin}. A full disk is an error only if deleting the damaged file would free too little
    */
   async replace(key: ChunkKey, content: ChunkContent, signal: CancelSignal): Promise<ChunkWrite> {
     this.#checkOpen();
@@ -425,7 +450,7 @@ export class ChunkStore {
     if (withdraw) await this.receipts.withdraw(uploadKey, withdraw);
     this.#checkOpen();
     const result = await this.#unfinishedUploads.abort(owner, upload);
-    this.#diskSpace.onFilesDeleted();
+    this.#diskSpace.resample();
     return result;
   }
 
@@ -492,7 +517,7 @@ export class ChunkStore {
     for (const place of places) this.#chunkReader.forget(place);
     // If the process crashes here, the files are removed after the next start.
     await files.remove(places);
-    this.#diskSpace.onFilesDeleted();
+    this.#diskSpace.resample();
   }
 
   /**
@@ -590,9 +615,8 @@ export class ChunkStore {
   }
 
   /** The disk space of each bucket that has chunks here. */
-  async space(): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
-    await this.#shared.refresh();
-    return chunkSpaceOf(this.#index, this.#shared.space, this.#options);
+  space(): Promise<ReadonlyMap<BucketId, ChunkSpace>> {
+    return chunkSpaceOf(this.#index, this.#options);
   }
 
   usage(): ChunkUsage {
@@ -601,7 +625,7 @@ export class ChunkStore {
     return {
       chunks,
       bytes,
-      reclaimableBytes: Math.max(0, retiredBytes - this.#shared.retiredBytes) + lapsedBytes,
+      reclaimableBytes: retiredBytes + lapsedBytes,
       uploadingBytes: leasedBytes - lapsedBytes,
     };
   }
@@ -609,6 +633,31 @@ export class ChunkStore {
   /** Whether new content is refused. Cheap enough to call for every operation. */
   get isFull(): boolean {
     return this.#diskSpace.isFull;
+  }
+
+  /** Whether content of this size, which the cluster has accepted, is refused. */
+  lacksRoomFor(bytes: number): boolean {
+    return this.isFull && !this.#diskSpace.hasRoom({ purpose: "owed", bytes });
+  }
+
+  /** How much more the chunks would take if none shared its bytes. */
+  get sharedBytes(): number {
+    return this.#index.totals.sharedBytes;
+  }
+
+  /** See {@link DiskSpace.copiesBytes}. */
+  get copiesBytes(): number {
+    return this.#diskSpace.copiesBytes;
+  }
+
+  /** See {@link DiskSpace.overbookedBytes}. */
+  get overbookedBytes(): number {
+    return this.#diskSpace.overbookedBytes;
+  }
+
+  /** The final refusal of new content. */
+  get fullError(): QuorumError {
+    return this.#diskSpace.fullError;
   }
 
   /** Whether even new manifests and the restores of small files are refused. */
@@ -662,6 +711,7 @@ export class ChunkStore {
 
   async #close(): Promise<void> {
     const reason = stoppingError();
+    this.#linksCheck.resolve();
     this.#writer.refuse(reason);
     await Promise.all([this.#reaper.close(), this.#shared.close(), this.quarantine.settled()]);
     await this.#writer.close(reason);

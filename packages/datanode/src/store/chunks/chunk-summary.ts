@@ -3,7 +3,8 @@
  * matches them after any crash. The table `chunk-summary` is part of the storage format; checksums and numbers are as
  * in `chunk-rows.ts`:
  *
- *     0                → u32 CRC, u32 the run that counted, the XOR of all digests, f64 for each of the totals
+ *     0                → u32 CRC, u32 the run that counted, the XOR of all digests, f64 for each of the totals; up to
+ *                        0.9.0 without the last
  *     1                → the shelf that was compared last (`inventory.ts`)
  *     2, group, slice  → u32 CRC, the digests of 32 sub-ranges, i32 the number of their entries (`kept-digests.ts`)
  *     3                → see `owner-round.ts`
@@ -29,14 +30,35 @@ import {
 } from "./kept-digests.js";
 import { prefixRange } from "./row-range.js";
 
-const totalNames = ["chunks", "bytes", "shards", "shardBytes", "retiredBytes", "leasedBytes", "diskBytes"] as const;
+const totalNames = [
+  "chunks",
+  "bytes",
+  "shards",
+  "shardBytes",
+  "retiredBytes",
+  "leasedBytes",
+  "diskBytes",
+  "sharedBytes",
+] as const;
 const counterNames = ["bytes", "diskBytes", "copyBytes", "codedBytes", "retiredDiskBytes", "retiredAtMs"] as const;
 
-/** Sums over all rows. `shards` are among the `chunks`; `leasedBytes` are those that no version has referenced. */
+/**
+ * Sums over all rows. `shards` are among the `chunks`; `leasedBytes` are those that no version has referenced;
+ * `shared-chunks.ts` keeps `sharedBytes`.
+ */
 export type ChunkTotals = Record<(typeof totalNames)[number], number>;
 
 export function noTotals(): ChunkTotals {
-  return { chunks: 0, bytes: 0, shards: 0, shardBytes: 0, retiredBytes: 0, leasedBytes: 0, diskBytes: 0 };
+  return {
+    chunks: 0,
+    bytes: 0,
+    shards: 0,
+    shardBytes: 0,
+    retiredBytes: 0,
+    leasedBytes: 0,
+    diskBytes: 0,
+    sharedBytes: 0,
+  };
 }
 
 const totalsKey = Buffer.of(0);
@@ -84,11 +106,16 @@ export class ChunkSummary {
   /** @returns undefined if the rows have to be counted */
   get totals(): ChunkTotals | undefined {
     const row = this.#storedTotals;
-    if (row?.length !== offsets.end || !isIntact(totalsKey, row)) return undefined;
+    if (!row || (!this.hasSharedBytes && row.length !== offsets.end - 8) || !isIntact(totalsKey, row)) return undefined;
     if (row.readUInt32LE(offsets.run) < this.#runs.summarizedSince) return undefined;
     const totals = noTotals();
-    for (const [at, name] of totalNames.entries()) totals[name] = row.readDoubleLE(offsets.totals + 8 * at);
+    const stored = this.hasSharedBytes ? totalNames : totalNames.slice(0, -1);
+    for (const [at, name] of stored.entries()) totals[name] = row.readDoubleLE(offsets.totals + 8 * at);
     return totals;
+  }
+
+  get hasSharedBytes(): boolean {
+    return this.#storedTotals?.length === offsets.end;
   }
 
   /** Fills the digests and the buckets' counters. @returns false, and leaves them empty, on damage */

@@ -15,7 +15,6 @@ import {
 } from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
 import { allFetched } from "../all-fetched.js";
-import { allocationBytes } from "./bucket-chunks.js";
 import type { CachePolicy } from "./cache-policy.js";
 import { type ChunkDamage, logFieldsOf } from "./chunk-damage.js";
 import { blocksIn, type ChunkFooter, footerBytes } from "./chunk-file.js";
@@ -34,7 +33,7 @@ import {
   wholeContentOf,
 } from "./chunk.js";
 import type { IndexChange } from "./index-change.js";
-import type { DiskSpace } from "./disk-space.js";
+import type { Demand, DiskSpace } from "./disk-space.js";
 import type { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
 import { queueFullRefusal } from "./queue-full-refusal.js";
 import type { ReceiptIssuer } from "./retention/receipt-issuer.js";
@@ -119,18 +118,16 @@ export class ChunkWriter {
     if (hasRow() && (await this.#isHeld(chunk))) return "held";
     // Before the check for space, since the disk may be full of the very chunks that a rebuild asks for.
     if (!sender.fromClient && (await this.adopt(key, content))) return "held";
-    const bytes = content.size + footerBytes({ size: content.size, keyBytes: chunk.keyBytes.length });
     const { diskSpace } = this.#options;
-    // A gateway's shard is new content, and frees no space.
-    const isConversion = key.shard !== undefined && !sender.fromClient;
-    diskSpace.check(isConversion);
+    const demand = demandOf(chunk, sender.fromClient ? "new" : sender.freesSpace ? "shrinking" : "owed");
+    diskSpace.check(demand);
     const freeBuffer = this.#bufferSpace.tryAcquire(bufferBytesOf(content), signal);
     const releaseBuffer = freeBuffer ?? (await this.#bufferSpace.acquire(bufferBytesOf(content), signal));
     let releaseSpace: (() => void) | undefined;
     try {
       // Writers wait for the disk with their buffer space, so only a few do at a time, and the others stay in order.
-      const freeSpace = diskSpace.tryReserve(bytes, isConversion);
-      releaseSpace = freeSpace ?? (await diskSpace.reserve(bytes, isConversion, signal));
+      const freeSpace = diskSpace.tryReserve(demand);
+      releaseSpace = freeSpace ?? (await diskSpace.reserve(demand, signal));
       // The same chunk may have arrived from another sender while this one waited.
       if ((freeBuffer && freeSpace) || !hasRow() || !(await this.#isHeld(chunk))) {
         return this.#openWrite(chunk, {
@@ -151,7 +148,7 @@ export class ChunkWriter {
 
   /** See `ChunkStore.link`. */
   async link({ source, key, content }: ChunkLink, signal: CancelSignal, sender: ChunkSender): Promise<boolean> {
-    const { index, files, reader, damage, diskSpace, shared, newFileName, linksCopies } = this.#options;
+    const { index, files, reader, damage, shared, newFileName, linksCopies } = this.#options;
     if (!files.links || !linksCopies || source.shard || key.shard) return false;
     const chunk = { ...checkedIncomingChunk(key, content), ...sender };
     const sourceKey = chunkKeyBytes(source);
@@ -161,22 +158,15 @@ export class ChunkWriter {
     if (typeof row !== "object" || !isSameContent(row, content) || index.chunk(chunk.keyBytes)) return false;
     const footer = await reader.footerOf({ keyBytes: sourceKey, row });
     if (!footer || damage.has(sourceKey)) return false;
-    const releaseBuffer = await this.#bufferSpace.acquire(blockBytes, signal);
-    const releaseSpace = diskSpace.tryReserve(allocationBytes, false);
-    if (!releaseSpace) {
-      releaseBuffer();
-      return false;
-    }
+    const room = await this.#reserve(blockBytes, demandOf(chunk, "link"), signal);
     const { place: sourcePlace, size: bytes } = row;
     const draft = files.links.create(newFileName(chunk.keyBytes, familyOf(sourcePlace)), { place: sourcePlace, bytes });
     const addToIndex = (place: string) =>
-      this.#addToIndex(chunk, place, {}, (change) =>
-        shared.add(change, [
-          { key: sourceKey, place: sourcePlace },
-          { key: chunk.keyBytes, place },
-        ]),
-      );
-    const write = this.#openWrite(chunk, { releaseBuffer, releaseSpace, addToIndex }, { draft, footer });
+      this.#addToIndex(chunk, place, {}, (change) => {
+        shared.add(change, sourceKey, sourcePlace);
+        shared.add(change, chunk.keyBytes, place);
+      });
+    const write = this.#openWrite(chunk, { ...room, addToIndex }, { draft, footer });
     const isLinked = await write.commit().then(() => true, ignore("precondition_failed"));
     // Damage that was found meanwhile has not been reported for the new name.
     if (isLinked && damage.has(sourceKey)) throw damage.report(key, chunk.keyBytes);
@@ -188,9 +178,29 @@ export class ChunkWriter {
     const chunk = checkedIncomingChunk(key, content);
     const row = this.#options.index.chunk(chunk.keyBytes);
     if (row !== undefined && row !== "damaged") checkSameContent(row, content);
-    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytesOf(content), signal);
-    const addToIndex = (place: string) => this.#replaceInIndex(chunk, place);
-    return this.#openWrite(chunk, { releaseBuffer, releaseSpace: () => undefined, addToIndex });
+    const demand = typeof row === "object" && (await this.#ownsBytes(row)) ? undefined : demandOf(chunk, "repair");
+    const room = await this.#reserve(bufferBytesOf(content), demand, signal);
+    return this.#openWrite(chunk, { ...room, addToIndex: (place) => this.#replaceInIndex(chunk, place) });
+  }
+
+  /** Whether deleting the chunk's file frees as much as a new one takes. */
+  async #ownsBytes({ place, size }: ChunkRow): Promise<boolean> {
+    const { files } = this.#options;
+    const measure = async () => ((await files.size(place)) ?? 0) >= size && !(await files.links?.isShared(place));
+    return measure().catch(() => false);
+  }
+
+  /** Waits for buffer space, and then for disk space that is about to be freed. */
+  async #reserve(bufferBytes: number, demand: Demand | undefined, signal: CancelSignal) {
+    const { diskSpace } = this.#options;
+    const releaseBuffer = await this.#bufferSpace.acquire(bufferBytes, signal);
+    try {
+      const releaseSpace = demand ? (diskSpace.tryReserve(demand) ?? (await diskSpace.reserve(demand, signal))) : noop;
+      return { releaseBuffer, releaseSpace };
+    } catch (error) {
+      releaseBuffer();
+      throw error;
+    }
   }
 
   /** See `ChunkStore.adopt`. */
@@ -356,7 +366,7 @@ export class ChunkWriter {
       else change.addChunk(keyBytes, newRow);
       leases.renew(change, uploadPartOf(keyBytes), [keyBytes]);
       // The store may have forgotten the file's family too.
-      if (isShared) shared.add(change, [{ key: keyBytes, place }]);
+      if (isShared) shared.add(change, keyBytes, place);
       return { previousRow: row };
     });
     if (!adoption) return false;
@@ -387,18 +397,20 @@ export class ChunkWriter {
   }
 
   async #onReplaced({ key, keyBytes }: IncomingChunk, previousRow: ChunkRow | "damaged"): Promise<void> {
-    const { files, reader, damage, shared, log } = this.#options;
+    const { files, reader, damage, diskSpace, log } = this.#options;
     damage.forget(keyBytes);
-    shared.onReplaced();
     log.info("chunk.replaced", { ...logFieldsOf(key) });
     // The file of a damaged row is unknown; the inventory of the next start finds it.
     if (previousRow === "damaged") return;
     reader.forget(previousRow.place);
     try {
-      await files.quarantine(previousRow.place);
+      // The damaged file is kept only for inspection, which is not worth the reserve.
+      diskSpace.resample();
+      await (diskSpace.isFull ? files.remove([previousRow.place]) : files.quarantine(previousRow.place));
     } catch (error) {
       log.warn("chunk.quarantine-failed", { ...logFieldsOf(key), error });
     }
+    diskSpace.resample();
   }
 
   async #removeFile(place: string): Promise<void> {
@@ -428,6 +440,10 @@ function isConsistentShard({ shard }: ChunkKey, { size, whole }: ChunkContent): 
   if (!shard || !whole) return !shard && !whole;
   const isValid = whole.size <= chunkBytesMax && whole.blocks.length === blocksIn(whole.size);
   return isValid && size === sizeOfShard(shard, whole.size);
+}
+
+function demandOf({ content: { size }, keyBytes }: IncomingChunk, purpose: Demand["purpose"]): Demand {
+  return { purpose, bytes: size + footerBytes({ size, keyBytes: keyBytes.length }) };
 }
 
 /** A short chunk counts as one block, because it also costs a stream and an open file. */

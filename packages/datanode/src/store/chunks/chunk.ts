@@ -62,6 +62,8 @@ export interface ChunkSender {
   readonly fromClient: boolean;
   /** See `ChunkHeader.short_lease`. */
   readonly shortLease?: boolean | undefined;
+  /** See `ChunkHeader.frees_space`. */
+  readonly freesSpace?: boolean | undefined;
 }
 
 export interface CommitOptions {

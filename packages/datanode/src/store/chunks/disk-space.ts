@@ -5,6 +5,7 @@ import {
   type Clock,
   type ContentFiles,
   type Disk,
+  formatBytes,
   pause,
   QuorumError,
 } from "@quorumfs/core";
@@ -39,10 +40,27 @@ const pollMs = 50;
 /** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
 const chunkFileBytesMax = chunkBytesMax + blockBytes;
 
+/** Why background work stays owed. */
+export const lacksRoomText = "the disk is nearly full, and lacks room for a chunk that belongs on it";
+
 /** Each chunk takes one inode. */
 export interface Amount {
   readonly bytes: number;
   readonly inodes: number;
+}
+
+/** A write that needs room. Its purpose decides how much must be free. */
+export interface Demand {
+  /**
+   * - `new`: a client's content. The largest chunk must fit.
+   * - `link`: the same, for a chunk that shares the bytes of another.
+   * - `owed`: content that the cluster has accepted. Only the piece itself must fit, or the last ones never would.
+   * - `repair`: the same, but the chunk counts already, so it may take the room that is reserved for copies.
+   * - `shrinking`: a shard that lets larger pieces go. It may borrow half of the reserve, or a full cluster could never
+   *   free space by coding.
+   */
+  readonly purpose: "new" | "link" | "owed" | "repair" | "shrinking";
+  readonly bytes: number;
 }
 
 export interface DiskSpaceOptions {
@@ -52,6 +70,10 @@ export interface DiskSpaceOptions {
   readonly clock: Clock;
   /** New content is refused when less than this fraction of a volume, its _reserve_, is free. */
   readonly fullBelow: number;
+  /** How much more the chunks would take if none shared its bytes. */
+  readonly sharedBytes: () => number;
+  /** The DataNodes of this machine that use the volume. They get the same load, so each assumes its copies in all. */
+  readonly nodesOnVolume: number;
   /** Whether a KEEP is about to retire chunks. */
   readonly expectsKeep: () => boolean;
   readonly reaper: () => { readonly freeable: Amount; hurry(): void };
@@ -60,6 +82,9 @@ export interface DiskSpaceOptions {
 /**
  * Tracks whether there is disk space for new content, including space reserved for writes in progress. A node is full
  * once the largest chunk would not fit, and then refuses content of any size, so its behavior matches what it reports.
+ *
+ * Every chunk counts at its full size, even if it shares its bytes. Only this disk has the link, and whatever stores the
+ * chunk anew needs all of it: a new disk, a repair, coding, a restore.
  *
  * Retired chunks that nobody reads count as room, since they give way within seconds; new chunks wait for that.
  *
@@ -74,7 +99,7 @@ export class DiskSpace {
   #closedBy: QuorumError | undefined;
   #refusals = 0;
   #sampledAtMs = -Infinity;
-  /** Free bytes beyond the reserve; negative once the reserve is in use. */
+  /** Free bytes beyond the reserve and the room for copies; negative once those are in use. */
   #spareBytes = Infinity;
   #spareInodes = Infinity;
   #totalBytes = 0;
@@ -95,6 +120,28 @@ export class DiskSpace {
     if (this.#spareBytes < -this.#halfReserveBytes) return true;
     const { bytes, inodes } = this.#options.reaper().freeable;
     return !this.#fitsChunk(this.#reusableBytes + bytes, inodes);
+  }
+
+  /** The free bytes of the volume that are reserved for copies. */
+  get copiesBytes(): number {
+    return this.#options.sharedBytes() * this.#options.nodesOnVolume;
+  }
+
+  /** If the copies would not fit with bytes of their own: how much this node must lose to take new content. Else 0. */
+  get overbookedBytes(): number {
+    this.#sample();
+    if (this.copiesBytes === 0 || this.#spareBytes >= 0 || !this.isFull) return 0;
+    return Math.ceil((chunkFileBytesMax - this.#spareBytes) / this.#options.nodesOnVolume);
+  }
+
+  /** The final refusal of new content. */
+  get fullError(): QuorumError {
+    const bytes = this.overbookedBytes;
+    if (bytes === 0) return storageFullError();
+    return storageFullError(
+      "this DataNode's disk is nearly full and accepts no new content, since copied files count at their full size; " +
+        `free ${formatBytes(bytes)} on it, or add DataNodes`,
+    );
   }
 
   /** Whether the store's volume is down to the last room, which is left to deletes. */
@@ -131,17 +178,30 @@ export class DiskSpace {
     return this.#refusals;
   }
 
-  /**
-   * @param isConversion shards of stored chunks may use half of the reserve; otherwise a full cluster could never free space by coding
-   * @throws QuorumError `resource_exhausted` if a chunk has no room, and none is about to be freed
-   */
-  check(isConversion = false): void {
-    if (this.#hasRoom(isConversion) || this.expectsSpace) return;
+  /** @throws QuorumError `resource_exhausted` if a chunk has no room, and none is about to be freed */
+  check(demand: Demand): void {
+    if (this.hasRoom(demand) || this.expectsSpace) return;
     this.#refusals += 1;
-    if (this.isFull) throw storageFullError();
+    if (demand.purpose !== "new" && demand.purpose !== "link") throw storageFullError(lacksRoomText);
+    if (this.isFull) throw this.fullError;
     throw storageFullError(
       "this DataNode has room only for small files until its store has shrunk; wait, delete files or add DataNodes",
     );
+  }
+
+  hasRoom({ purpose, bytes }: Demand): boolean {
+    this.#sample();
+    switch (purpose) {
+      case "new":
+      case "link":
+        return this.#fitsChunk(0);
+      case "owed":
+        return !this.#isRecordVolumeFull && this.#fitsVolume(bytes, 0);
+      case "repair":
+        return this.#fitsVolume(bytes - this.copiesBytes, 0);
+      case "shrinking":
+        return this.#fitsVolume(bytes - this.#halfReserveBytes, this.#reserveInodes / 2);
+    }
   }
 
   /** Rejects the writers that wait. */
@@ -149,8 +209,8 @@ export class DiskSpace {
     this.#closedBy ??= reason;
   }
 
-  /** Call after deleting files, so that free space is sampled again. */
-  onFilesDeleted(): void {
+  /** Call it after deleting files, or whenever the last sample may be too old. */
+  resample(): void {
     this.#sampledAtMs = -Infinity;
   }
 
@@ -159,16 +219,16 @@ export class DiskSpace {
    *
    * @throws QuorumError `resource_exhausted`; `cancelled` by `signal`
    */
-  async reserve(bytes: number, isConversion: boolean, signal: CancelSignal): Promise<() => void> {
+  async reserve(demand: Demand, signal: CancelSignal): Promise<() => void> {
     const { clock, reaper } = this.#options;
     for (const untilMs = clock.nowMs() + waitMsMax; clock.nowMs() < untilMs;) {
-      this.check(isConversion);
+      this.check(demand);
       reaper().hurry();
       await pause(clock, pollMs, signal);
       if (this.#closedBy) throw this.#closedBy;
       if (signal.aborted)
         throw new QuorumError({ code: "cancelled", message: "cancelled while waiting for disk space" });
-      const release = this.tryReserve(bytes, isConversion);
+      const release = this.tryReserve(demand);
       if (release) return release;
     }
     this.#refusals += 1;
@@ -180,8 +240,9 @@ export class DiskSpace {
   }
 
   /** @returns a function to call when the data is written or abandoned; undefined if there is no room now */
-  tryReserve(bytes: number, isConversion: boolean): (() => void) | undefined {
-    if (!this.#hasRoom(isConversion)) return undefined;
+  tryReserve(demand: Demand): (() => void) | undefined {
+    if (!this.hasRoom(demand)) return undefined;
+    const bytes = demand.bytes * (demand.purpose === "link" ? this.#options.nodesOnVolume : 1);
     this.#reservedBytes += bytes;
     this.#reservedInodes += 1;
     let isReserved = true;
@@ -200,18 +261,13 @@ export class DiskSpace {
     return (this.#totalBytes * this.#options.fullBelow) / 2;
   }
 
-  #hasRoom(isConversion: boolean): boolean {
-    this.#sample();
-    return isConversion ? this.#fitsVolume(this.#halfReserveBytes, this.#reserveInodes / 2) : this.#fitsChunk(0);
-  }
-
   #fitsChunk(extraBytes: number, extraInodes = 0): boolean {
-    return !this.#isRecordVolumeFull && this.#fitsVolume(extraBytes, extraInodes);
+    return !this.#isRecordVolumeFull && this.#fitsVolume(chunkFileBytesMax - extraBytes, extraInodes);
   }
 
-  #fitsVolume(extraBytes: number, extraInodes: number): boolean {
+  #fitsVolume(bytes: number, extraInodes: number): boolean {
     if (this.#spareInodes + extraInodes - this.#reservedInodes < 1) return false;
-    return this.#spareBytes + extraBytes - this.#reservedBytes >= chunkFileBytesMax;
+    return this.#spareBytes - this.#reservedBytes >= bytes;
   }
 
   #sample(): void {
@@ -221,7 +277,7 @@ export class DiskSpace {
     this.#sampledAtMs = nowMs;
     const space = files.space();
     this.#totalBytes = space.totalBytes;
-    this.#spareBytes = this.#spareBytesOf(space);
+    this.#spareBytes = this.#spareBytesOf(space) - this.copiesBytes;
     const { inodes = { free: Infinity, total: 0 } } = space;
     this.#reserveInodes = Math.min(reserveInodesMax, inodes.total * this.#options.fullBelow);
     this.#spareInodes = inodes.free - this.#reserveInodes;

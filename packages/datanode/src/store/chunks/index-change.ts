@@ -48,6 +48,8 @@ export interface IndexChangeOptions {
   readonly onAdded: (change: IndexChange, key: Buffer, bytes: number) => void;
   /** Called within the change that deletes a piece. */
   readonly onDropped: (change: IndexChange, key: Buffer) => void;
+  /** Called within the change that deletes a piece or gives it another file, with the row that it had. */
+  readonly onFileLeft: (change: IndexChange, row: ChunkRow) => void;
   /** Called when a row is replaced or deleted whose share of the totals is unknown. */
   readonly onDamagedRow: () => void;
 }
@@ -119,6 +121,8 @@ export class IndexChange {
     totals.shardBytes += this.#totals.shardBytes;
     totals.retiredBytes += this.#totals.retiredBytes;
     totals.leasedBytes += this.#totals.leasedBytes;
+    // A damaged row leaves its family unseen, until the next start counts again.
+    totals.sharedBytes = Math.max(0, totals.sharedBytes + this.#totals.sharedBytes);
   }
 
   chunk(key: Buffer): ChunkRow | "damaged" | undefined {
@@ -211,7 +215,7 @@ export class IndexChange {
       this.#options.onDamagedRow();
       this.#addToTotals(key, 0, row.size);
       this.#reportIfLate(key);
-    } else this.#delete(this.#tables.places, placeKey(before.place));
+    } else this.#leaveFile(before);
     this.addPlace(row.place, key);
   }
 
@@ -237,7 +241,7 @@ export class IndexChange {
   dropRetired(key: Buffer, row: ChunkRow): void {
     this.#delete(this.#tables.retired, retiredKey(row.retiredAtMs, key));
     this.#delete(this.#tables.chunks, key);
-    this.#delete(this.#tables.places, placeKey(row.place));
+    this.#leaveFile(row);
     this.#addToTotals(key, -1, -row.size);
     this.#count(key, row, -1);
     this.#totals.retiredBytes -= row.size;
@@ -322,6 +326,14 @@ export class IndexChange {
     this.#delete(this.#tables.places, placeKey(place));
   }
 
+  linkRow(entry: Buffer): Buffer | undefined {
+    return this.#get(this.#tables.links, entry);
+  }
+
+  addSharedBytes(bytes: number): void {
+    this.#totals.sharedBytes += bytes;
+  }
+
   /** Without a chunk's key, deletes the row. */
   setLinkRow(entry: Buffer, chunkKey: Buffer | undefined): void {
     this.#put(this.#tables.links, entry, chunkKey);
@@ -344,6 +356,11 @@ export class IndexChange {
     for (const table of [leases, kept]) if (this.#get(table, uploadKey)) this.#delete(table, uploadKey);
     const ownerKey = ownerPartOf(uploadKey);
     if (!this.hasAny(leases, ownerKey) && !this.hasAny(kept, ownerKey)) this.#delete(owners, ownerKey);
+  }
+
+  #leaveFile(row: ChunkRow): void {
+    this.dropPlace(row.place);
+    this.#options.onFileLeft(this, row);
   }
 
   #count(key: Buffer, row: ChunkRow, sign: 1 | -1): void {

@@ -1,5 +1,6 @@
 /** Chunks that share their bytes (PROTOCOL.md, "A copy shares its bytes"), in a real directory. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { bucketId, type ContentFiles } from "@quorumfs/core";
 import { openContentFiles } from "@quorumfs/storage";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { testKeys } from "@quorumfs/test-support/test-keys";
+import { withChecksum } from "../../../src/store/chunks/chunk-rows.js";
 import { bytesOf, contentOf, keyOf, never, range, TestStore } from "./fixture.js";
 
 const bytes = bytesOf(1, 1_000_000);
@@ -64,10 +66,9 @@ class Bed {
     while (await this.files.rewriteSome((place) => this.node.store.sharersOf(place)));
   }
 
-  /** The space of all chunks, as `df` gets it. */
-  async reportedMegabytes(): Promise<number> {
-    const buckets = [...(await this.node.store.space()).values()];
-    return Math.round(buckets.reduce((sum, { keptBytes, uploadBytes }) => sum + keptBytes + uploadBytes, 0) / 1e6);
+  /** @param names how many names have no bytes of their own */
+  assertShared(names: number): void {
+    assert.equal(this.node.store.sharedBytes, names * bytes.length, "the space is wrong");
   }
 
   async assertWhole(...keys): Promise<void> {
@@ -134,25 +135,35 @@ export const stories = {
     await bed.assertWhole(source, copy, third);
   }),
 
-  "shared bytes count once, and are not about to be freed while a name needs them": story(async (bed) => {
-    const figures = async () => {
-      const space = await bed.node.store.space();
-      const megabytes = (bucket: number, part: string) => Math.round((space.get(bucket)?.[part] ?? 0) / 1e6);
-      const kept = [1, 2].map((bucket) => megabytes(bucket, "keptBytes"));
-      const waiting = megabytes(1, "waitingBytes") + megabytes(2, "waitingBytes");
-      return { kept, waiting, reclaimable: bed.node.store.usage().reclaimableBytes };
-    };
+  "all names count in full, also across a restart, until they are deleted": story(async (bed) => {
     await bed.link(copy);
+    await bed.link(third, copy);
     await bed.keep(copy);
-    assert.deepEqual(await figures(), { kept: [1, 0], waiting: 0, reclaimable: 0 }, "the space is wrong");
-    await bed.keep(source, 2, []);
-    assert.deepEqual(await figures(), { kept: [0, 1], waiting: 0, reclaimable: 0 }, "the space is wrong");
+    bed.assertShared(2);
+    const space = await bed.node.store.space();
+    assert([1, 2].every((bucket) => space.get(bucket).keptBytes >= bytes.length));
     await bed.start();
-    await bed.keep(copy, 2, []);
-    assert.deepEqual(await figures(), { kept: [0, 0], waiting: 1, reclaimable: bytes.length }, "the space is wrong");
-    await bed.drop(source, copy);
-    await figures();
+    await bed.node.store.checkLinks();
+    bed.assertShared(2);
+    for (const [key, names] of [
+      [source, 1],
+      [third, 0],
+      [copy, 0],
+    ]) {
+      await bed.drop(key);
+      bed.assertShared(names);
+    }
     assert.equal(bed.disk.table("chunk-links").count(), 0);
+  }),
+
+  "the summary of 0.9.0 lacks the shared bytes, so a start counts them": story(async (bed) => {
+    await bed.link(copy);
+    await bed.link(third);
+    await bed.stop();
+    const [table, key] = [bed.disk.table("chunk-summary"), Buffer.of(0)];
+    await bed.disk.commit([{ table, key, value: withChecksum(key, Buffer.from(table.get(key)).subarray(0, -8)) }]);
+    await bed.start();
+    bed.assertShared(2);
   }),
 
   "a store that has lost its rows knows whose a linked file is": story(async (bed) => {
@@ -172,11 +183,11 @@ export const stories = {
 
   "a repaired name counts with the bytes that it has got": story(async (bed) => {
     await bed.link(copy);
-    assert.equal(await bed.reportedMegabytes(), 1);
+    bed.assertShared(1);
     const write = await bed.node.store.replace(copy, contentOf(bytes), never);
     await write.write(bytes);
     await write.commit();
-    assert.equal(await bed.reportedMegabytes(), 2);
+    bed.assertShared(0);
   }),
 
   "names that come back from the quarantine are known to share their bytes": story(async (bed) => {
@@ -184,10 +195,8 @@ export const stories = {
     await bed.stop();
     bed.disk = new MemoryDisk();
     await bed.start();
-    for (const key of [source, copy]) {
-      assert(await bed.node.store.adopt(key, contentOf(bytes)));
-      assert.equal(await bed.reportedMegabytes(), 1);
-    }
+    for (const key of [source, copy]) assert(await bed.node.store.adopt(key, contentOf(bytes)));
+    bed.assertShared(1);
   }),
 
   "re-encryption keeps the bytes shared": story(async (bed) => {

@@ -24,7 +24,7 @@ function zeros(length: number): Uint8Array {
 const version = (counter: number) => ({ counter, node: 1, incarnation: 1 });
 
 async function begin(node: TestStore, index: number, size: number): Promise<ChunkWrite> {
-  const write = await node.store.begin(keyOf(1, index), contentOf(zeros(size)), never);
+  const write = await node.store.begin(keyOf(1, index), contentOf(zeros(size)), never, { fromClient: true });
   if (write === "held") throw new Error("held");
   return write;
 }
@@ -35,7 +35,9 @@ describe("a nearly full disk", () => {
     let index = 0;
     const refused = async (): Promise<void> => {
       for (; index < 100; index += 1) {
-        await node.put(keyOf(1, index), zeros(mib / 2));
+        const write = await begin(node, index, mib / 2);
+        await write.write(zeros(mib / 2));
+        await write.commit();
         await node.clock.advance(200);
       }
     };
@@ -113,7 +115,7 @@ describe("a nearly full disk", () => {
     const files = new MemoryContentFiles({ totalBytes: 10 * mib });
     const node = await start({ files });
     await node.put(keyOf(1, 0), bytesOf(0, 1000));
-    files.replace(files.places[0] ?? "", new Uint8Array(0));
+    files.replace(files.places[0] ?? "", zeros(1100));
     await files.create("f").write(zeros(9.8 * mib));
     await node.clock.advance(200);
     expect(await node.store.verify(keyOf(1, 0))).toBe("damaged");

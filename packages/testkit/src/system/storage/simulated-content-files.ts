@@ -1,5 +1,12 @@
 import { Buffer } from "node:buffer";
-import { assert, type ContentDraft, type ContentFiles, type ContentShelves, QuorumError } from "@quorumfs/core";
+import {
+  assert,
+  type ContentDraft,
+  type ContentFiles,
+  type ContentLinks,
+  type ContentShelves,
+  QuorumError,
+} from "@quorumfs/core";
 import type { SimulatedProcess } from "../world/simulated-process.js";
 import type { Volume } from "./volume.js";
 
@@ -28,6 +35,14 @@ export class SimulatedContentFiles implements ContentFiles {
       return places;
     },
   };
+  readonly links: ContentLinks = {
+    create: (name, head) => this.#draft(name, (tail) => this.#link(head, tail)),
+    isShared: async (place) => {
+      await this.#simulateAccessDelay();
+      const file = this.#volume.files.get(place);
+      return file !== undefined && this.#volume.sharersOf(file).length > 0;
+    },
+  };
   readonly #volume: Volume;
   readonly #process: SimulatedProcess;
   readonly #publishing = new Map<string, Buffer>();
@@ -41,6 +56,20 @@ export class SimulatedContentFiles implements ContentFiles {
   }
 
   create(name: string): ContentDraft {
+    return this.#draft(name, (written) => written);
+  }
+
+  #link({ place, bytes }: { readonly place: string; readonly bytes: number }, tail: Buffer): Buffer {
+    const { files, heads } = this.#volume;
+    const source = files.get(place);
+    if (!source) throw new QuorumError({ code: "precondition_failed", message: "the file cannot be linked" });
+    const content = Buffer.concat([source.subarray(0, bytes), tail]);
+    heads.set(content, heads.getOrInsert(source, { bytes }));
+    return content;
+  }
+
+  /** @param contentOf makes the file from what was written */
+  #draft(name: string, contentOf: (written: Buffer) => Buffer): ContentDraft {
     const volume = this.#volume;
     const parts: Buffer[] = [];
     let length = 0;
@@ -66,7 +95,7 @@ export class SimulatedContentFiles implements ContentFiles {
         end();
         volume.published += 1;
         const place = `${String(volume.published).padStart(6, "0")}/${name}`;
-        const content = Buffer.concat(parts);
+        const content = contentOf(Buffer.concat(parts));
         this.#publishing.set(place, content);
         await this.#sleep(volume.nextSyncMs());
         this.#publishing.delete(place);

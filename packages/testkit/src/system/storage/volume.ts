@@ -18,6 +18,11 @@ interface DestroyedFile {
   readonly how: "removed" | "damaged";
 }
 
+/** The first bytes of linked files. Those that have the same object share them on the disk. */
+interface SharedHead {
+  readonly bytes: number;
+}
+
 /** A machine's persistent state: its tables and files as they would be found after a crash. */
 export class Volume {
   readonly random: Prng;
@@ -26,6 +31,8 @@ export class Volume {
   commits = 0;
   /** Content files, by place: the name that `publish` returned for them. */
   files = new Map<string, Buffer>();
+  /** By the content of a file that is linked, or has been the source of a link. */
+  readonly heads = new WeakMap<Buffer, SharedHead>();
   /** Lists, by shelf, files that have only a name. */
   generatedShelves: ReadonlyMap<string, () => readonly string[]> = new Map();
   /** Called with its table for each row that is read or written, and with "files" for each name that is listed. */
@@ -83,8 +90,24 @@ export class Volume {
 
   usedBytes(): number {
     let used = 0;
-    for (const { byteLength } of this.files.values()) used += byteLength;
+    const heads = new Set<SharedHead>();
+    for (const file of this.files.values()) {
+      const head = this.heads.get(file);
+      used += file.byteLength - (head && heads.has(head) ? head.bytes : 0);
+      if (head) heads.add(head);
+    }
     return used;
+  }
+
+  /** The other files that have the first bytes of this one. */
+  sharersOf(file: Buffer): readonly Buffer[] {
+    const head = this.heads.get(file);
+    return head ? [...this.files.values()].filter((other) => other !== file && this.heads.get(other) === head) : [];
+  }
+
+  /** Gives each file its own bytes, as a copy of the directory without its hard links does. */
+  separateFiles(): void {
+    this.files = new Map([...this.files].map(([place, file]) => [place, Buffer.from(file)]));
   }
 
   space(): { readonly freeBytes: number; readonly totalBytes: number } {
@@ -147,14 +170,16 @@ export class Volume {
     return table;
   }
 
-  /** Flips one bit of a file. */
+  /** Flips one bit of a file, and of those that share it. */
   flipFile(): string | undefined {
     const places = [...this.files.keys()];
     if (places.length === 0) return undefined;
     const place = this.random.pick(places);
     const bytes = this.files.get(place);
     if (bytes === undefined || bytes.length === 0) return undefined;
-    flipRandomBit(bytes, this.random);
+    const at = flipRandomBit(bytes, this.random);
+    const isShared = at < (this.heads.get(bytes)?.bytes ?? 0);
+    for (const sharer of isShared ? this.sharersOf(bytes) : []) bytes.copy(sharer, at, at, at + 1);
     return place;
   }
 }
@@ -166,7 +191,9 @@ export interface VolumeSnapshot {
   readonly published: number;
 }
 
-function flipRandomBit(bytes: Buffer, random: Prng): void {
+/** @returns the position of the byte */
+function flipRandomBit(bytes: Buffer, random: Prng): number {
   const at = random.below(bytes.length);
   bytes[at] = (bytes[at] ?? 0) ^ (1 << random.below(8));
+  return at;
 }

@@ -22,6 +22,7 @@ import { mutants as receipts } from "./receipts.js";
 import { mutants as reconcile } from "./reconcile.js";
 import { mutants as recovery } from "./recovery.js";
 import { mutants as replication } from "./replication.js";
+import { mutants as room } from "./room.js";
 import { mutants as runMutants } from "./runs.js";
 import { mutants as shardMutants } from "./shards-at-once.js";
 import { mutants as singleRules } from "./single-rules.js";
@@ -33,7 +34,7 @@ import { mutants as witness } from "./witness.js";
 
 const topics = {
   ...{ copies, fullDisk, keyRights, keys, lineage, lostRecords, outages, quarantine, receipts, reconcile, recovery },
-  ...{ moves, protection, replication, singleRules, sites, snapshots, time, uploads, witness },
+  ...{ moves, protection, replication, room, singleRules, sites, snapshots, time, uploads, witness },
 };
 const mutants = Object.entries(topics).flatMap(([topic, rows]) =>
   rows.map((row) => ({ ...row, topic, patches: row.secondPatch ? [row, row.secondPatch] : [row] })),

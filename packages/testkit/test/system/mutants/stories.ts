@@ -15,6 +15,7 @@ export { stories as receipts } from "../receipts/stories.js";
 export { stories as reconcile } from "../reconcile/stories.js";
 export { stories as recovery } from "../recovery/stories.js";
 export { stories as replication } from "../replication/stories.js";
+export { stories as room } from "../room/stories.js";
 export { stories as singleRules } from "../single-rules/stories.js";
 export { stories as sites } from "../sites/stories.js";
 export { stories as snapshots } from "../snapshots/stories.js";

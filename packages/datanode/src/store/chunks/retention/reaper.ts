@@ -19,7 +19,6 @@ import type { Amount, DiskSpace } from "../disk-space.js";
 import type { IndexChange } from "../index-change.js";
 import type { ReceiptIssuer } from "./receipt-issuer.js";
 import { keyAfter, type KeyRange, pageOf, wholeTable } from "../row-range.js";
-import type { SharedChunks } from "../shared-chunks.js";
 
 const tickMs = 1000;
 
@@ -49,10 +48,9 @@ const ticksPerLeaseScan = 30;
 export interface ReaperOptions {
   readonly index: ChunkIndex;
   readonly receipts: ReceiptIssuer;
-  readonly shared: Pick<SharedChunks, "retiredBytes" | "tick">;
   readonly files: ContentFiles;
   readonly reader: ChunkReader;
-  readonly diskSpace: Pick<DiskSpace, "shortfall" | "onFilesDeleted">;
+  readonly diskSpace: Pick<DiskSpace, "shortfall" | "resample">;
   readonly clock: Clock;
   readonly log: Log;
   /** Undefined for a store without a node. */
@@ -135,9 +133,9 @@ export class Reaper {
 
   /** What can give way within seconds, as far as is known. */
   get freeable(): Amount {
-    const { index, shared } = this.#options;
+    const { index } = this.#options;
     return {
-      bytes: Math.max(0, index.totals.retiredBytes - shared.retiredBytes - this.#held.bytes) + this.#deleting.bytes,
+      bytes: Math.max(0, index.totals.retiredBytes - this.#held.bytes) + this.#deleting.bytes,
       inodes: Math.max(0, this.#retiredChunks - this.#held.inodes) + this.#deleting.inodes,
     };
   }
@@ -169,11 +167,10 @@ export class Reaper {
   }
 
   async #tick(): Promise<void> {
-    const { index, receipts, shared, clock } = this.#options;
+    const { index, receipts, clock } = this.#options;
     if (this.#recentTicks.length > graceTicks) this.#recentTicks.shift();
     this.#recentTicks.push({ nowMs: clock.nowMs(), wallMs: clock.wallMs() });
     receipts.forgetOld();
-    shared.tick();
     await index.persistNewUploads(receipts);
     await this.#redateFutureEntries();
     if (this.#ticks % ticksPerLeaseScan === 0) await this.#countLapsedBytes();
@@ -192,7 +189,7 @@ export class Reaper {
       log.debug("chunk.reaped", { chunks: places.length });
     } finally {
       this.#deleting = nothing;
-      diskSpace.onFilesDeleted();
+      diskSpace.resample();
     }
   }
 

@@ -65,7 +65,11 @@ export interface ChunkHeader {
     | boolean
     | undefined;
   /** Nobody will resume the upload. The node aborts it after five minutes without a chunk or an AnnounceReads. */
-  shortLease?: boolean | undefined;
+  shortLease?:
+    | boolean
+    | undefined;
+  /** From a DataNode: larger pieces of the chunk go once this one is stored, so it may borrow from the disk's reserve. */
+  freesSpace?: boolean | undefined;
 }
 
 export interface Shard {
@@ -574,6 +578,7 @@ function createBaseChunkHeader(): ChunkHeader {
     whole: undefined,
     wantsReceipt: undefined,
     shortLease: undefined,
+    freesSpace: undefined,
   };
 }
 
@@ -608,6 +613,9 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
     }
     if (message.shortLease !== undefined) {
       writer.uint32(80).bool(message.shortLease);
+    }
+    if (message.freesSpace !== undefined) {
+      writer.uint32(88).bool(message.freesSpace);
     }
     return writer;
   },
@@ -705,6 +713,14 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
             message.shortLease = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.freesSpace = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -736,6 +752,7 @@ export const ChunkHeader: MessageFns<ChunkHeader> = {
       : undefined;
     message.wantsReceipt = object.wantsReceipt ?? undefined;
     message.shortLease = object.shortLease ?? undefined;
+    message.freesSpace = object.freesSpace ?? undefined;
     return message;
   },
 };

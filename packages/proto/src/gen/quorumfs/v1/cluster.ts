@@ -274,7 +274,7 @@ export interface Load {
   /** As a fraction of one core. */
   cpuFraction: number;
   diskUsedBytes: number;
-  /** What new content may take. The reserve counts as used. */
+  /** What new content may take. The reserve counts as used, and so does the room that is reserved for copies. */
   diskFreeBytes: number;
   residentBytes: number;
   /** Records held. */
@@ -289,6 +289,8 @@ export interface Load {
   uploadingBytes: number;
   /** The disk is nearly full, so the node accepts no new content. */
   full: boolean;
+  /** Set if its copied files would not fit at their full size: how much must be freed before it accepts new content. */
+  overbookedBytes?: number | undefined;
   damage: DamageCounts | undefined;
   sync:
     | SyncStatus
@@ -1582,6 +1584,7 @@ function createBaseLoad(): Load {
     reclaimableBytes: 0,
     uploadingBytes: 0,
     full: false,
+    overbookedBytes: undefined,
     damage: undefined,
     sync: undefined,
     coding: undefined,
@@ -1632,6 +1635,9 @@ export const Load: MessageFns<Load> = {
     }
     if (message.full !== false) {
       writer.uint32(104).bool(message.full);
+    }
+    if (message.overbookedBytes !== undefined) {
+      writer.uint32(640).uint64(message.overbookedBytes);
     }
     if (message.damage !== undefined) {
       DamageCounts.encode(message.damage, writer.uint32(114).fork()).join();
@@ -1774,6 +1780,14 @@ export const Load: MessageFns<Load> = {
             message.full = reader.bool();
             continue;
           }
+          case 80: {
+            if (tag !== 640) {
+              break;
+            }
+
+            message.overbookedBytes = reader.safeUint64();
+            continue;
+          }
           case 14: {
             if (tag !== 114) {
               break;
@@ -1860,6 +1874,7 @@ export const Load: MessageFns<Load> = {
     message.reclaimableBytes = object.reclaimableBytes ?? 0;
     message.uploadingBytes = object.uploadingBytes ?? 0;
     message.full = object.full ?? false;
+    message.overbookedBytes = object.overbookedBytes ?? undefined;
     message.damage = (object.damage !== undefined && object.damage !== null)
       ? DamageCounts.fromPartial(object.damage)
       : undefined;

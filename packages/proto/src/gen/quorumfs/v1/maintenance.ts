@@ -125,6 +125,12 @@ export interface ContentSpace {
   /** The node is counting its records, so the sizes of files are missing or outdated. */
   counting: boolean;
   buckets: BucketContent[];
+  /** The part of the buckets' chunks that takes no space yet, since they share their bytes. 0.9.0 leaves it out of both. */
+  copiesBytes?:
+    | number
+    | undefined;
+  /** As in Load. */
+  overbookedBytes?: number | undefined;
 }
 
 export interface BucketContent {
@@ -674,6 +680,8 @@ function createBaseContentSpace(): ContentSpace {
     replicas: 0,
     counting: false,
     buckets: [],
+    copiesBytes: undefined,
+    overbookedBytes: undefined,
   };
 }
 
@@ -699,6 +707,12 @@ export const ContentSpace: MessageFns<ContentSpace> = {
     }
     for (const v of message.buckets) {
       BucketContent.encode(v!, writer.uint32(58).fork()).join();
+    }
+    if (message.copiesBytes !== undefined) {
+      writer.uint32(64).uint64(message.copiesBytes);
+    }
+    if (message.overbookedBytes !== undefined) {
+      writer.uint32(72).uint64(message.overbookedBytes);
     }
     return writer;
   },
@@ -772,6 +786,22 @@ export const ContentSpace: MessageFns<ContentSpace> = {
             message.buckets.push(BucketContent.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.copiesBytes = reader.safeUint64();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.overbookedBytes = reader.safeUint64();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -796,6 +826,8 @@ export const ContentSpace: MessageFns<ContentSpace> = {
     message.replicas = object.replicas ?? 0;
     message.counting = object.counting ?? false;
     message.buckets = object.buckets?.map((e) => BucketContent.fromPartial(e)) || [];
+    message.copiesBytes = object.copiesBytes ?? undefined;
+    message.overbookedBytes = object.overbookedBytes ?? undefined;
     return message;
   },
 };

@@ -53,12 +53,16 @@ export async function spaceProblems(user: User, { isFull = false } = {}): Promis
 }
 
 async function totals(server: Server, volume: Volume): Promise<readonly Figure[]> {
-  const { parts, usedBytes, reserveBytes, otherBytes, freeBytes } = volume;
+  const { parts, usedBytes, copiesBytes, reserveBytes, otherBytes, freeBytes } = volume;
   const [ours, all] = [await server.diskUsage("data"), await server.diskUsage(".")];
   const slack = ours * tolerance.fraction + tolerance.bytes;
   const near = (bytes: number) => ({ min: Math.floor(bytes - slack), max: Math.ceil(bytes + slack) });
   return [
-    { what: "the sum of the parts", bytes: Object.values<number>({ ...parts }).reduce((a, b) => a + b), ...near(ours) },
+    {
+      what: "the sum of the parts",
+      bytes: Object.values<number>({ ...parts }).reduce((a, b) => a + b) - copiesBytes,
+      ...near(ours),
+    },
     { what: "what is not ours", bytes: otherBytes, ...near(all - ours) },
     { what: "the whole volume", bytes: usedBytes + reserveBytes + otherBytes + freeBytes, ...near(volumeBytes) },
   ];
