@@ -159,10 +159,10 @@ function declare(given: Engine): void {
     expect(await run(commands)).toContain("N = 3");
   });
 
-  step("a key that leaves the values is deleted, and one that was made by hand stays", async () => {
+  step("a key that leaves the values is disabled, and one that was made by hand stays", async () => {
     await client("quorumfs key create by-hand --allow read:uploads");
     await helm("--set-json 'keys=[]'");
-    const names = JSON.parse(await client("quorumfs key list -o json | jq -c 'map(.name)'"));
+    const names = JSON.parse(await client("quorumfs key list -o json | jq -c 'map(select(.enabled).name)'"));
     expect([names.includes("app"), names.includes("by-hand")]).toEqual([false, true]);
   });
 
