@@ -482,3 +482,21 @@ tests:
             value: 1
           - labels: ALERTS{alertname="QuorumFSEventLoopLate", alertstate="firing", process="supernode", instance="s:7080", severity="warning"}
             value: 1
+
+  - name: a quota that is nearly full raises its alert, also for a scraper that gets no names
+    interval: 30s
+    input_series:
+      - series: quorumfs_supernode_bucket_nearly_full{bucket="logs"}
+        values: 1x20
+      - series: quorumfs_supernode_bucket_nearly_full{bucket="docs"}
+        values: 0x20
+      - series: quorumfs_supernode_bucket_nearly_full{instance="s:7080"}
+        values: 2x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="QuorumFSQuotaNearlyFull", alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - labels: ALERTS{alertname="QuorumFSQuotaNearlyFull", alertstate="firing", bucket="logs", severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="QuorumFSQuotaNearlyFull", alertstate="firing", instance="s:7080", severity="warning"}
+            value: 1

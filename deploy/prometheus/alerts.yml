@@ -118,6 +118,15 @@ groups:
           summary: A snapshot schedule fails
           description: A bucket gets no new snapshots.
           runbook_url: docs/reference/ALERTS.md#quorumfssnapshotsfailing
+      - alert: QuorumFSQuotaNearlyFull
+        expr: quorumfs_supernode_bucket_nearly_full > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The quota of {{ or $labels.bucket "a bucket" }} is nearly reached
+          description: It holds at least 90 % of its quota.
+          runbook_url: docs/reference/ALERTS.md#quorumfsquotanearlyfull
       - alert: QuorumFSShardsLost
         expr: quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0
         for: 1m

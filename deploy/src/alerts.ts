@@ -164,6 +164,16 @@ export const alerts: readonly Alert[] = [
     todo: "Run `quorumfs doctor`.",
   },
   {
+    name: "QuotaNearlyFull",
+    severity: "warning",
+    expr: "quorumfs_supernode_bucket_nearly_full > 0",
+    forAtLeast: "5m",
+    summary: 'The quota of {{ or $labels.bucket "a bucket" }} is nearly reached',
+    description: "It holds at least 90 % of its quota.",
+    meaning: "The bucket refuses each write that would exceed its [quota](../guides/VERSIONS.md#quotas).",
+    todo: "Delete files, older versions or snapshots, or raise the quota with `quorumfs bucket set NAME --quota SIZE`. If the alert names no bucket, look in the console's list of buckets, or [give Prometheus a key](../guides/SECURITY.md#metrics).",
+  },
+  {
     name: "ShardsLost",
     severity: "critical",
     expr: 'quorumfs_supernode_degraded_chunks{spare="unreadable"} > 0',

@@ -106,7 +106,7 @@ function panelJson(panel: Panel, id: number, gridPos: { x: number; y: number; w:
     datasource,
     gridPos,
     targets: panel.queries.map(({ expr, legend }, index) => ({
-      refId: String.fromCharCode("A".charCodeAt(0) + index),
+      refId: refIdOf(index),
       datasource,
       expr,
       legendFormat: legend,
@@ -114,6 +114,35 @@ function panelJson(panel: Panel, id: number, gridPos: { x: number; y: number; w:
       ...(panel.kind === "heatmap" && { format: "heatmap" }),
     })),
     ...displayOptionsOf(panel),
+  };
+}
+
+function refIdOf(index: number): string {
+  return String.fromCharCode("A".charCodeAt(0) + index);
+}
+
+/** Several queries become the columns of one table, with a row for each set of labels. */
+function tableOptionsOf({ unit, queries }: Panel): object {
+  const options = { showHeader: true };
+  const excludeByName = { Time: true, __name__: true, job: true };
+  const [first] = queries;
+  if (!first || queries.length === 1) {
+    const transformations = [{ id: "organize", options: { excludeByName } }];
+    return { type: "table", fieldConfig: { defaults: { unit }, overrides: [] }, options, transformations };
+  }
+  const renameByName = Object.fromEntries(queries.map(({ legend }, index) => [`Value #${refIdOf(index)}`, legend]));
+  const overrides = queries.map((column) => ({
+    matcher: { id: "byName", options: column.legend },
+    properties: [{ id: "unit", value: column.unit ?? unit }],
+  }));
+  return {
+    type: "table",
+    fieldConfig: { defaults: { unit }, overrides },
+    options: { ...options, sortBy: [{ displayName: first.legend, desc: true }] },
+    transformations: [
+      { id: "merge", options: {} },
+      { id: "organize", options: { excludeByName, renameByName } },
+    ],
   };
 }
 
@@ -160,12 +189,7 @@ function displayOptionsOf(panel: Panel): object {
         },
       };
     case "table":
-      return {
-        type: "table",
-        fieldConfig: { defaults: { unit }, overrides: [] },
-        options: { showHeader: true },
-        transformations: [{ id: "organize", options: { excludeByName: { Time: true, __name__: true, job: true } } }],
-      };
+      return tableOptionsOf(panel);
     case "heatmap":
       return {
         type: "heatmap",

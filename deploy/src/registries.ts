@@ -8,6 +8,7 @@ import {
   declareGateways,
   declareSchedules,
   declareSites,
+  declareUsage,
   superNodeInstruments,
 } from "@quorumfs/supernode";
 import { Metrics, processMetrics } from "@quorumfs/service/metrics";
@@ -36,6 +37,7 @@ function superNodeRegistry(): Registry {
   declareSchedules(metrics, { failing: [] });
   declareAuthority(metrics, undefined);
   declareSites(metrics, { status: [] });
+  declareUsage(metrics, { read: () => [] });
   declareReadings(metrics, {
     state: {
       members: [],

@@ -3,8 +3,10 @@
 export interface Query {
   /** PromQL. Grafana fills in `$__rate_interval`, and the viewer chooses `$node` and `$bucket`. */
   readonly expr: string;
-  /** The legend template, such as `{{node}}`. */
+  /** The legend template, such as `{{node}}`. In a table of several queries, the title of its column. */
   readonly legend: string;
+  /** Of its column in such a table. Default: the panel's. */
+  readonly unit?: Unit;
 }
 
 /** Grafana's unit ids. */

@@ -1,6 +1,8 @@
 import { type Dashboard, percentile, rate } from "./dashboard.js";
 
 const operations = "quorumfs_datanode_operations_total";
+/** Around a change of the leader, two SuperNodes may have reported a bucket. */
+const ofBuckets = (name: string) => `max by (bucket) (quorumfs_supernode_bucket_${name})`;
 
 /** The first dashboard to look at: health, client traffic, and nodes that are behind. */
 export const overview: Dashboard = {
@@ -136,6 +138,34 @@ export const overview: Dashboard = {
               legend: "{{direction}} by {{by}}",
             },
           ],
+        },
+      ],
+    },
+    {
+      title: "Buckets",
+      panels: [
+        {
+          title: "Who uses how much",
+          description: "Without an access key, Prometheus on another machine gets one row with the sums.",
+          kind: "table",
+          unit: "short",
+          width: 12,
+          quiet: true,
+          queries: [
+            { expr: ofBuckets("bytes"), legend: "size", unit: "bytes" },
+            { expr: ofBuckets("objects"), legend: "objects" },
+            { expr: ofBuckets("versions"), legend: "versions" },
+            { expr: ofBuckets("quota_bytes"), legend: "quota", unit: "bytes" },
+            { expr: ofBuckets("nearly_full"), legend: "nearly full" },
+          ],
+        },
+        {
+          title: "Growth",
+          description: "The size of the ten largest buckets.",
+          kind: "lines",
+          unit: "bytes",
+          width: 12,
+          queries: [{ expr: `topk(10, ${ofBuckets("bytes")})`, legend: "{{bucket}}" }],
         },
       ],
     },

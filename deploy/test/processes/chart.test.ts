@@ -111,6 +111,7 @@ describeWith("helm")("the Helm chart", () => {
     expect(endpoints.map((endpoint) => endpoint.tlsConfig)).toEqual([tlsConfig, tlsConfig, tlsConfig]);
     const { name, key } = endpoints.find(({ port }) => port === "node-metrics").basicAuth.password;
     expect(objects.find(({ metadata }) => metadata.name === name).data).toHaveProperty(key);
+    expect(endpoints.find(({ port }) => port === "console").basicAuth.password).toEqual({ name, key });
   });
 
   test("the Job ends the access that has left the values, and none that was given by hand", async () => {

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { signOn } from "@quorumfs/client";
 import type { Clock, KeyService, Log, Network, Random, TlsSource } from "@quorumfs/core";
 import { consolePageDirectory } from "@quorumfs/platform";
-import { allowsPlaintextDefault, parseTrustedProxies, serveHttp } from "@quorumfs/service/http";
+import { allowsPlaintextDefault, parseTrustedProxies, type ScraperCheck, serveHttp } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import { Connection } from "./connection.js";
 import { NamedKeys } from "./files/named-keys.js";
@@ -63,6 +63,8 @@ export interface ConsoleOptions {
   readonly version: string;
   /** What is served at `/metrics`. */
   readonly metrics: () => readonly Metrics[];
+  /** Without it, only scrapers on this machine see the buckets' names. */
+  readonly checkScraper?: ScraperCheck;
   /** The directory of the built page. Default: the one in the package. */
   readonly pageDirectory?: string;
 }
@@ -124,6 +126,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Console> {
   }
   const { metrics, targets } = metricsHandlers({
     registries: options.metrics,
+    check: options.checkScraper,
     superNodePort: options.superNodePort,
     connection,
   });

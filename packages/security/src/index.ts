@@ -68,6 +68,7 @@ export {
   gatewayKeyName,
   type KeyLookup,
 } from "./permissions/callers.js";
+export { verdictOnScraper } from "./permissions/scrapers.js";
 export { ContentProof } from "./permissions/content-proof.js";
 export { type FailedCall, Guard, type OnRefused } from "./permissions/guard.js";
 export {

@@ -1,5 +1,6 @@
 export type { KeyHolder } from "./access/data-key-routes.js";
 export { type SuperNodeConfig, superNodeConfig } from "./config.js";
+export { declareUsage } from "./buckets/usage-metrics.js";
 export {
   declareAuthority,
   declareGateways,

@@ -15,7 +15,8 @@ import {
   unaryRoute,
 } from "@quorumfs/core";
 import { type Bucket, MaintenanceServiceService } from "@quorumfs/proto";
-import { RefusalAudit } from "@quorumfs/security";
+import { RefusalAudit, verdictOnScraper } from "@quorumfs/security";
+import type { ScraperCheck } from "@quorumfs/service/http";
 import type { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { AccessKeys } from "./access/access-keys.js";
@@ -26,7 +27,7 @@ import { dataKeyRoutes, type KeyHolder } from "./access/data-key-routes.js";
 import { Documents } from "./access/documents.js";
 import { explainRoutes } from "./access/explain-routes.js";
 import { GatewayKeys } from "./access/gateway-keys.js";
-import { guardSuperNode, KnownKeys } from "./access/guard.js";
+import { callersOf, guardSuperNode, KnownKeys } from "./access/guard.js";
 import { KeyConfirmations } from "./access/key-confirmations.js";
 import { blockTestOf, followBlocks, withoutBlockedRules } from "./access/public-blocks.js";
 import { ActivityHistory } from "./activity/activity-history.js";
@@ -51,6 +52,7 @@ import { BucketPolicies } from "./buckets/policies.js";
 import { parsedSettingsOf, settingsRoutes } from "./buckets/settings.js";
 import { replicationRoutes } from "./buckets/replications.js";
 import { BucketUsage } from "./buckets/usage.js";
+import { declareUsage, ScrapedUsage } from "./buckets/usage-metrics.js";
 import { clusterRoutes } from "./cluster-service.js";
 import { ClusterState } from "./cluster/cluster-state.js";
 import { conditionOf } from "./cluster/condition.js";
@@ -155,6 +157,7 @@ export interface Leader {
   readonly routes: readonly Route[];
   readonly keys: AccessKeys;
   readonly roster: Roster;
+  readonly checkScraper: ScraperCheck;
   readonly relaysTo: () => ClusterState["members"];
   /** Starts the background work; call once the SuperNode listens. */
   start(earlier: readonly EarlierEvent[]): void;
@@ -317,6 +320,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
   });
   const quotas = { state, changes, queries, ledger: new QuotaLedger(), stopping: stopping.signal, notice, clock, log };
   const usage = new BucketUsage({ ...quotas, disk });
+  declareUsage(gauges, new ScrapedUsage({ ...quotas, dataNodes, usage }));
   const policies = new BucketPolicies({ state, access: keys.state, settingsOf });
   const documents = new Documents({ access: keys.state, changes, notice, log });
   const targets = new NotificationTargets({ state, changes, settingsOf, disk, log });
@@ -426,8 +430,11 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     deletion.close();
     history.close();
   };
+  const { admitsExpiredAfterMs } = options;
+  const callers = callersOf({ state, keys: knownKeys, policies, admitsExpiredAfterMs, clock });
   return {
     term,
+    checkScraper: (scraper) => (tlsMode === "off" ? "unchecked" : verdictOnScraper(callers, scraper)),
     keys,
     roster,
     relaysTo,
@@ -436,10 +443,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
       {
         state,
         keys: knownKeys,
-        policies,
+        callers,
         refusals,
         authority: authority?.certificate,
-        admitsExpiredAfterMs: options.admitsExpiredAfterMs,
         clock,
       },
     ),

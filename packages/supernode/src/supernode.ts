@@ -14,6 +14,7 @@ import {
   type SiteLink,
 } from "@quorumfs/core";
 import type { Login } from "@quorumfs/security";
+import type { ScraperCheck } from "@quorumfs/service/http";
 import { Metrics } from "@quorumfs/service/metrics";
 import type { ProcessFacts, VolumeMeasurement } from "@quorumfs/service/process";
 import { watchedDisk } from "@quorumfs/storage";
@@ -135,6 +136,8 @@ export interface SuperNode {
   readonly isLeader: boolean;
   /** Undefined if TLS is off. */
   readonly security: StartedSecurity | undefined;
+  /** For its metrics. Only the leader's name buckets, so the others check no key. */
+  readonly checkScraper: ScraperCheck;
   /** Stops serving; what was stored stays. Idempotent. */
   close(): Promise<void>;
 }
@@ -283,6 +286,7 @@ class Server {
         return gate.term !== undefined;
       },
       security: await this.#startSecurity(address),
+      checkScraper: (scraper) => this.#leader?.checkScraper(scraper) ?? "unchecked",
       close: () => this.close(),
     };
   }

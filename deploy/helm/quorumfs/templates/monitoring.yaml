@@ -21,7 +21,7 @@ spec:
       {{- else }}
       tlsConfig: { serverName: localhost, ca: { configMap: { name: {{ $name }}-authority, key: ca.crt } } }
       {{- end }}
-      {{- if eq $process "datanode" }}
+      {{- if ne $process "s3-gateway" }}
       {{- $secret := $.Values.metrics.existingSecret | default (printf "%s-key-helm-prometheus" $name) }}
       # Only an access key gets the metrics of each bucket.
       basicAuth:

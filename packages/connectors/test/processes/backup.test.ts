@@ -332,7 +332,7 @@ describe("restore", () => {
     await putAll({ a: "12345" });
     await create();
     const dryRun = (options) => backup("restore", [bucket, "--dry-run"], { on: target, ...options });
-    expect(await dryRun({})).toMatchObject({ code: 0, err: expect.stringContaining("5 B fit") });
+    expect(await dryRun({})).toMatchObject({ code: 0, restored: 1 });
     expect(await dryRun({ roomBytes: 4 })).toMatchObject({ code: 9, err: expect.stringContaining("5 B do not fit") });
   });
 

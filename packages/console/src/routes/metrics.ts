@@ -1,6 +1,6 @@
 import type { QuorumFs } from "@quorumfs/client";
 import { addressOf, splitAddress } from "@quorumfs/core";
-import { answerScrape } from "@quorumfs/service/http";
+import { answerScrape, type ScraperCheck } from "@quorumfs/service/http";
 import { type Metrics, metricsText } from "@quorumfs/service/metrics";
 import type { Connection } from "../connection.js";
 import type { RequestContext } from "./route.js";
@@ -13,14 +13,15 @@ interface TargetGroup {
 
 export interface MetricsHandlersOptions {
   readonly registries: () => readonly Metrics[];
+  readonly check: ScraperCheck | undefined;
   /** The SuperNode's own connection, because a scraper has no login. */
   readonly connection: Connection;
   /** As in `ConsoleOptions`. */
   readonly superNodePort: number | undefined;
 }
 
-/** Routes for Prometheus. They name no bucket, so they need no login. */
-export function metricsHandlers({ registries, connection, superNodePort }: MetricsHandlersOptions) {
+/** Routes for Prometheus. They need no login; `answerScrape` decides who sees the buckets' names. */
+export function metricsHandlers({ registries, check, connection, superNodePort }: MetricsHandlersOptions) {
   const superNodeTargets = async (fs: QuorumFs, { request, signal }: RequestContext): Promise<readonly string[]> => {
     // The host name by which Prometheus has reached us.
     const onlyThis = [request.headers.host ?? ""];
@@ -35,7 +36,7 @@ export function metricsHandlers({ registries, connection, superNodePort }: Metri
   };
   return {
     metrics: async ({ request, response }: RequestContext): Promise<void> =>
-      answerScrape(request, response, { page: await metricsText(registries()) }),
+      answerScrape(request, response, { page: await metricsText(registries()), check }),
     /** The SuperNodes, and every DataNode that serves metrics. */
     targets: async (context: RequestContext): Promise<readonly TargetGroup[]> => {
       const fs = await connection.client();

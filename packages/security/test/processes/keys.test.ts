@@ -82,11 +82,11 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
     (thrown: unknown) => QuorumError.from(thrown).code,
   );
 
-test("a DataNode's metrics name the buckets to a valid key that may observe, and to no other stranger", async () => {
+test("metrics name the buckets to a valid key that may observe, and to no other stranger", async () => {
   /** As a proxy on this machine forwards it. */
-  const scrape = async (key?: KeyPair): Promise<string> => {
+  const scrape = async (key?: KeyPair, url = cluster.metricsUrl): Promise<string> => {
     const credential = key && { Authorization: `Basic ${btoa(`${key.accessKey}:${key.secretKey}`)}` };
-    const response = await fetch(`${cluster.metricsUrl}/metrics`, { headers: { Via: "1.1 proxy", ...credential } });
+    const response = await fetch(new URL("/metrics", url), { headers: { Via: "1.1 proxy", ...credential } });
     return `${response.status} ${await response.text()}`;
   };
   await admin.buckets.create("merger-plans");
@@ -102,6 +102,13 @@ test("a DataNode's metrics name the buckets to a valid key that may observe, and
   expect(await scrape(writer)).toMatch(/^403 /);
   expect(await scrape({ ...observer, secretKey: writer.secretKey })).toMatch(/^401 /);
   expect(await scrape({ ...observer, secretKey: "" })).toMatch(/^401 /);
+  const scrapeLeader = (key?: KeyPair) => scrape(key, cluster.consoleUrl);
+  const size = 'quorumfs_supernode_bucket_bytes{bucket="merger-plans"} 7';
+  await waitUntil("the leader has its size", async () => (await scrapeLeader(observer)).includes(size));
+  expect(await scrapeLeader()).toMatch(/^200 .*^quorumfs_supernode_bucket_bytes [1-9]/ms);
+  expect(await scrapeLeader()).not.toContain("merger-plans");
+  expect(await scrapeLeader(writer)).toMatch(/^403 /);
+  expect(await scrapeLeader({ ...observer, secretKey: writer.secretKey })).toMatch(/^401 /);
   await admin.keys.revoke("scraper");
   await waitUntil("the revoked key is refused", async () => (await scrape(observer)).startsWith("401 "));
 });

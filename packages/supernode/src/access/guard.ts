@@ -97,22 +97,15 @@ export class KnownKeys implements KeyLookup {
   }
 }
 
-/** Wraps a SuperNode's routes in the permission checks. */
-export function guardSuperNode(
-  routes: readonly Route[],
-  options: {
-    readonly state: ClusterState;
-    readonly keys: KnownKeys;
-    readonly policies: BucketPolicies;
-    readonly refusals: RefusalAudit;
-    /** The certificate of the cluster's authority, in PEM. */
-    readonly authority: string | undefined;
-    readonly admitsExpiredAfterMs: () => number;
-    readonly clock: Clock;
-  },
-): readonly Route[] {
-  const { state, keys, policies, refusals, admitsExpiredAfterMs, clock } = options;
-  const callers = new Callers({
+export function callersOf(options: {
+  readonly state: ClusterState;
+  readonly keys: KnownKeys;
+  readonly policies: BucketPolicies;
+  readonly admitsExpiredAfterMs: () => number;
+  readonly clock: Clock;
+}): Callers {
+  const { state, keys, policies, admitsExpiredAfterMs, clock } = options;
+  return new Callers({
     clusterId: () => state.clusterId,
     tlsMode: () => state.tlsMode,
     server: () => "supernode",
@@ -123,6 +116,22 @@ export function guardSuperNode(
     admitsExpiredAfterMs,
     clock,
   });
+}
+
+/** Wraps a SuperNode's routes in the permission checks. */
+export function guardSuperNode(
+  routes: readonly Route[],
+  options: {
+    readonly state: ClusterState;
+    readonly keys: KnownKeys;
+    readonly callers: Callers;
+    readonly refusals: RefusalAudit;
+    /** The certificate of the cluster's authority, in PEM. */
+    readonly authority: string | undefined;
+    readonly clock: Clock;
+  },
+): readonly Route[] {
+  const { state, keys, callers, refusals, clock } = options;
   const guard = new Guard(callers, clock);
   guard.onKeyUsed = (name) => keys.noteUse(name);
   guard.onFailed = (failed) => auditIfRefused(refusals, failed, options.authority);

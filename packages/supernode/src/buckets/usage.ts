@@ -76,6 +76,24 @@ export class BucketUsage {
     ];
   }
 
+  latestOf({ id }: Bucket): UsageSample | undefined {
+    return this.#measurements.get(id)?.latest;
+  }
+
+  /** Never rejects. @returns the buckets that now have a sample which was begun after this call */
+  async measureMany(buckets: readonly Bucket[]): Promise<readonly Bucket[]> {
+    const { queries, stopping } = this.#options;
+    const totalsOf = await queries.totalsOfMany(buckets, stopping);
+    const measured: Bucket[] = [];
+    for (const bucket of buckets) {
+      if (stopping.aborted || this.#measurements.get(bucket.id)?.running) continue;
+      const before = this.latestOf(bucket);
+      await this.#measure(bucket, pauseFactors.requested, totalsOf);
+      if (this.latestOf(bucket) !== before) measured.push(bucket);
+    }
+    return measured;
+  }
+
   /** Stores a sample of every bucket once an hour, until the leader stops. Never throws. */
   async record(): Promise<void> {
     const { state, queries, clock, stopping, log } = this.#options;

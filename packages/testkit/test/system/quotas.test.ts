@@ -72,20 +72,68 @@ test("a write counts although all DataNodes restart before they are asked", () =
     expect(await fullBuckets(bed)).toEqual(["box-0"]);
   }));
 
+/** Creating them one by one would publish a view for each. */
+async function fillWithBuckets({ world, cluster }, count, settings = {}): Promise<void> {
+  const { machine, volume } = cluster.superNode;
+  await cluster.superNode.stop();
+  const disk = new SimulatedDisk({ volume, process: new SimulatedProcess({ name: "filler", machine, world }) });
+  const buckets = Array.from({ length: count }, (_, index) =>
+    Bucket.create({ id: index + 2, name: `box-${index}`, readQuorum: 2, writeQuorum: 2, ...settings }),
+  );
+  await ControlStore.peek(disk, ControlStore.identityOn(disk)).commit({ buckets });
+  await disk.close();
+  await cluster.superNode.start();
+  await world.sleep(15_000);
+}
+
+/** The lines of the buckets' metrics, without their common prefix. */
+async function scrape({ cluster }): Promise<string[]> {
+  return (await cluster.superNodeMetrics.text()).match(/(?<=^quorumfs_supernode_bucket_).*/gm) ?? [];
+}
+
+test("metrics have each bucket's size, objects, versions and quota, until it is deleted", () =>
+  play({ ...fiveNodes, nodes: 3 }, async (bed) => {
+    const scrapeTwice = async () => {
+      await bed.world.sleep(11_000);
+      await scrape(bed);
+      await bed.world.sleep(1000);
+      return (await scrape(bed)).filter((line) => /"(team|gone)"/.test(line));
+    };
+    await bed.fs.buckets.create("team", { versioning: "enabled", quotaBytes: 100 });
+    await bed.fs.buckets.create("gone");
+    for (const path of ["a", "a"]) await bed.fs.put(`team/${path}`, Buffer.alloc(40));
+    expect(await scrapeTwice()).toEqual(
+      expect.arrayContaining(['bytes{bucket="gone"} 0', 'nearly_full{bucket="team"} 0']),
+    );
+    await bed.fs.put("team/b", Buffer.alloc(10));
+    await bed.fs.buckets.delete("gone");
+    expect(await scrapeTwice()).toEqual([
+      'bytes{bucket="team"} 90',
+      'objects{bucket="team"} 2',
+      'versions{bucket="team"} 3',
+      'quota_bytes{bucket="team"} 100',
+      'nearly_full{bucket="team"} 1',
+    ]);
+  }));
+
+test("the metrics of 2,000 buckets cost no call unless they are scraped, and then at most two to each node", () =>
+  play({ ...fiveNodes, nodes: 3 }, async (bed) => {
+    const callsOfScrape = async () => (await Promise.all([callsOfRound(bed), scrape(bed)]))[0];
+    await fillWithBuckets(bed, 1999);
+    expect(await callsOfRound(bed)).toEqual({ changes: 0, counts: 0, scans: 0 });
+    expect(await callsOfScrape()).toEqual({ changes: 3, counts: 3, scans: 0 });
+    expect(await callsOfScrape()).toEqual({ changes: 3, counts: 0, scans: 0 });
+    await bed.fs.put("box-1998/a", Buffer.alloc(100));
+    await bed.world.sleep(1000);
+    expect(await callsOfScrape()).toEqual({ changes: 3, counts: 3, scans: 0 });
+    const sizes = (await scrape(bed)).filter((line) => line.startsWith("bytes"));
+    expect(sizes).toHaveLength(2000);
+    expect(sizes).toContain('bytes{bucket="box-1998"} 100');
+  }));
+
 test("10,000 buckets hold files and keep their quotas, with the same calls as a few", () =>
   play({ ...fiveNodes, nodes: 3 }, async (bed) => {
-    const { world, cluster } = bed;
-    const { machine, volume } = cluster.superNode;
-    await cluster.superNode.stop();
-    // Creating them one by one would publish 10,000 views.
-    const disk = new SimulatedDisk({ volume, process: new SimulatedProcess({ name: "filler", machine, world }) });
-    const buckets = Array.from({ length: 9999 }, (_, index) =>
-      Bucket.create({ id: index + 2, name: `box-${index}`, readQuorum: 2, writeQuorum: 2, quotaBytes: 100 }),
-    );
-    await ControlStore.peek(disk, ControlStore.identityOn(disk)).commit({ buckets });
-    await disk.close();
-    await cluster.superNode.start();
-    await world.sleep(15_000);
+    await fillWithBuckets(bed, 9999, { quotaBytes: 100 });
     expect(await callsOfRound(bed)).toEqual({ changes: 3, counts: 0, scans: 0 });
     await bed.fs.put("box-9998/a", Buffer.alloc(100));
     expect(await callsOfRound(bed)).toEqual({ changes: 3, counts: 3, scans: 0 });

@@ -42,6 +42,16 @@ test("an unused single machine beats every four seconds, commits nothing for an 
     expect(events.map(({ message }) => message).join()).toContain("down for at most");
   }));
 
+test("scrapes do not end the rest", () =>
+  play(single, async (story) => {
+    await story.fs.put("files/a", "x");
+    await story.world.sleep(61_000);
+    for (let round = 0; round < 3; round += 1) {
+      const [heartbeats] = await Promise.all([heartbeatsIn(story, 12_000), story.cluster.superNodeMetrics.text()]);
+      expect(heartbeats).toBe(3);
+    }
+  }));
+
 test("several DataNodes never rest", () =>
   play({ ...single, nodes: 2 }, async (story) => {
     await story.world.sleep(30_000);

@@ -6,10 +6,8 @@ import {
   type Disk,
   formatAccessRule,
   Identities,
-  ipAddressIn,
   isSessionRevocation,
   type Log,
-  may,
   noop,
   noPolicy,
   type Policy,
@@ -19,7 +17,14 @@ import {
 } from "@quorumfs/core";
 import type { PrivateFile } from "@quorumfs/platform";
 import { AccessServiceService, type RememberedKeys } from "@quorumfs/proto";
-import { AccessKeyStream, Callers, Guard, identityDigestOf, type OnRefused } from "@quorumfs/security";
+import {
+  AccessKeyStream,
+  Callers,
+  Guard,
+  identityDigestOf,
+  type OnRefused,
+  verdictOnScraper,
+} from "@quorumfs/security";
 import { CachedAccessKeys } from "@quorumfs/service/access";
 import type { ScraperCheck } from "@quorumfs/service/http";
 import { SealedTable } from "@quorumfs/storage";
@@ -133,12 +138,8 @@ export class NodeAccess {
     return this.#guard.protect([...routes, ...this.#revocations.routes, this.#rights.route]);
   }
 
-  readonly checkScraper: ScraperCheck = ({ key, peer, ...origin }) => {
-    if (!key || !this.#keys?.isKnown) return "unchecked";
-    const principal = this.#callers.identifyBySecret(key, { address: ipAddressIn(peer), ...origin });
-    if (!principal) return "wrong key";
-    return may(principal, { action: "admin:Prometheus" }) ? "admitted" : "lacks right";
-  };
+  readonly checkScraper: ScraperCheck = (scraper) =>
+    this.#keys?.isKnown ? verdictOnScraper(this.#callers, scraper) : "unchecked";
 
   /** Starts watching the access keys if the node has a certificate. Without TLS, no key is required. */
   async start(): Promise<void> {

@@ -31,7 +31,10 @@ export function consoleHosts(settings: ConsoleSettings | undefined): readonly st
 }
 
 /** What the console needs from the SuperNode's process: ports as in `core/src/ports`, not TCP ports. */
-export interface ConsolePorts extends Pick<ConsoleOptions, "network" | "clock" | "random" | "log" | "version"> {
+export interface ConsolePorts extends Pick<
+  ConsoleOptions,
+  "network" | "clock" | "random" | "log" | "version" | "checkScraper"
+> {
   /** The SuperNode's address. */
   readonly address: string;
   readonly clusterId: string;

@@ -196,6 +196,7 @@ export const superNodeRole: Binary<typeof settings, ReturnType<typeof configOf>>
         secret,
         certificate,
         metrics,
+        checkScraper: superNode.checkScraper,
         print,
       }));
     cleanup.defer(() => consoleServer?.close());

@@ -1,6 +1,7 @@
 import { connect, type ConnectOptions, type QuorumFs } from "@quorumfs/client";
 import { type Clock, Pace } from "@quorumfs/core";
 import { type DataNode, type DataNodeConfig, dataNodeConfig, isStoreUseless, startDataNode } from "@quorumfs/datanode";
+import { Metrics } from "@quorumfs/service/metrics";
 import { startSuperNode, type SuperNode, type SuperNodeConfig, superNodeConfig } from "@quorumfs/supernode";
 import type { Prng } from "../../simulation/prng.js";
 import { SimulatedNetwork } from "../network/simulated-network.js";
@@ -51,6 +52,8 @@ export class SimulatedCluster {
   readonly spares = new Map<Machine, Pick<Parameters<typeof startDataNode>[0], "spareDirectory">>();
   /** Another origin makes a DataNode take its files for a copy. */
   readonly origins = new Map<Machine, string>();
+  /** Of the SuperNode that has started last. */
+  superNodeMetrics = new Metrics();
   readonly #options: ClusterOptions;
   readonly #random: Prng;
   #clients = 0;
@@ -149,6 +152,7 @@ export class SimulatedCluster {
           clock: this.#clockOf(process),
           random: process.random,
           log: logs.of(process),
+          metrics: (this.superNodeMetrics = new Metrics()),
           ...(this.#options.site && { runSite: this.#options.site.runnerFor(process) }),
           keyHolder: this.keyHolder,
           runLifecycle: async ({ address }, bucket, pass) => {
