@@ -135,6 +135,7 @@ export interface StorePlanView {
 export interface ProtectionView {
   /** Bytes on disk for each byte of a large file. */
   readonly cost: number;
+  readonly usableBytes: number;
   /** Negative if the change does not fit; null if that is unknown. */
   readonly roomBytes: number | null;
   readonly survives: { readonly disks: number; readonly machines: number; readonly zones: number };

@@ -179,6 +179,6 @@ async function readStoreRequest(context: RequestContext): Promise<BucketStoreCha
   return { ...(scheme !== undefined && { scheme }), ...(afterMs !== undefined && { afterMs }) };
 }
 
-function protectionView({ cost, roomBytes, survives }: Protection): ProtectionView {
-  return { cost, roomBytes: roomBytes ?? null, survives };
+function protectionView({ cost, usableBytes, roomBytes, survives }: Protection): ProtectionView {
+  return { cost, usableBytes, roomBytes: roomBytes ?? null, survives };
 }
