@@ -104,7 +104,7 @@ describeWith("helm")("the Helm chart", () => {
     );
   });
 
-  test("Prometheus verifies every pod, and sends its key to the DataNodes", () => {
+  test("Prometheus verifies every pod, and sends its key to those that name buckets", () => {
     const objects = renderChart({ metrics: { serviceMonitor: true } });
     const { endpoints } = objects.find(({ kind }) => kind === "ServiceMonitor").spec;
     const tlsConfig = { serverName: "localhost", ca: { configMap: { name: "quorumfs-authority", key: "ca.crt" } } };
