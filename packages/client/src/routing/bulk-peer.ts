@@ -1,9 +1,8 @@
-import { blockBytes, type Channel, type ExpectedServer, type Network } from "@quorumfs/core";
+import { BackOff, blockBytes, type Channel, type ExpectedServer, type Network } from "@quorumfs/core";
 import { Latency } from "./latency.js";
 
-// After a failure a node is avoided, since it may be restarting. The back-off doubles with each failure.
-const backoffFirstMs = 200;
-const backoffLongestMs = 10_000;
+// After a failure a node is avoided, since it may be restarting.
+const avoidance = { firstMs: 200, longestMs: 10_000 };
 
 // The speed (1 MiB/s) above which a link gets large pieces. At that speed a large piece takes at most a second, so
 // progress is still reported in time.
@@ -23,7 +22,7 @@ export class BulkPeer {
   readonly address: string;
   readonly #options: BulkPeerOptions;
   #channel: Channel | undefined;
-  #failures = 0;
+  readonly #backOff = new BackOff(avoidance);
   #backoffUntilMs = -Infinity;
   /** Bytes requested from the node and not yet received. */
   pendingReadBytes = 0;
@@ -62,13 +61,11 @@ export class BulkPeer {
   recordFailure(nowMs: number, retryAfterMs = 0): void {
     this.isFast = false;
     if (this.backoffRemainingMs(nowMs) > 0) return;
-    const backoffMs = Math.min(backoffLongestMs, backoffFirstMs * 2 ** this.#failures);
-    this.#failures += 1;
-    this.#backoffUntilMs = nowMs + Math.max(backoffMs, retryAfterMs);
+    this.#backoffUntilMs = nowMs + Math.max(this.#backOff.nextMs(), retryAfterMs);
   }
 
   recordSuccess(): void {
-    this.#failures = 0;
+    this.#backOff.reset();
     this.#backoffUntilMs = -Infinity;
   }
 

@@ -10,18 +10,19 @@ export interface BackOffBounds {
  * that lost the same peer do not retry in step (Brooker, "Exponential Backoff And Jitter").
  *
  * @param failures the number of consecutive failures, at least 1
+ * @param random left out for a delay without jitter
  */
-export function backOffMs(failures: number, { firstMs, longestMs }: BackOffBounds, random: Random): number {
-  return Math.min(longestMs, firstMs * 2 ** (failures - 1)) * (1 - random.fraction() / 2);
+export function backOffMs(failures: number, { firstMs, longestMs }: BackOffBounds, random?: Random): number {
+  return Math.min(longestMs, firstMs * 2 ** (failures - 1)) * (random ? 1 - random.fraction() / 2 : 1);
 }
 
 /** {@link backOffMs} with its own count of failures. */
 export class BackOff {
   readonly #bounds: BackOffBounds;
-  readonly #random: Random;
+  readonly #random: Random | undefined;
   #failures = 0;
 
-  constructor(bounds: BackOffBounds, random: Random) {
+  constructor(bounds: BackOffBounds, random?: Random) {
     this.#bounds = bounds;
     this.#random = random;
   }

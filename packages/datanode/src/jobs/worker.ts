@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
+import { BackOff, type CancelTimer, type Clock, type Log, QuorumError } from "@quorumfs/core";
 
 // An unreachable node usually returns within seconds; the back-off limits the cost of one that never does.
 const retryFirstMs = 500;
@@ -29,12 +29,13 @@ export class Worker {
   /** Whether something has changed since the current pass began. */
   #isDue = false;
   #running: Promise<void> | undefined;
-  #retryMs = retryFirstMs;
+  readonly #backOff: BackOff;
   #cancelRetry: CancelTimer | undefined;
   #alarm: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
+    this.#backOff = new BackOff({ firstMs: retryFirstMs, longestMs: options.retryLongestMs ?? retryLongestMsDefault });
     // A pass may do dozens of things at a time, and each adds a listener.
     setMaxListeners(0, this.#stop.signal);
   }
@@ -62,7 +63,7 @@ export class Worker {
 
   /** Runs a pass now, or after the current one. */
   wake(): void {
-    this.#retryMs = retryFirstMs;
+    this.#backOff.reset();
     this.#run();
   }
 
@@ -92,8 +93,7 @@ export class Worker {
       this.state = (await this.#runPass()) ? "done" : "unfinished";
     }
     if (this.state === "done" || signal.aborted) return;
-    this.#cancelRetry = this.#options.clock.after(this.#retryMs, () => this.#run());
-    this.#retryMs = Math.min(this.#options.retryLongestMs ?? retryLongestMsDefault, this.#retryMs * 2);
+    this.#cancelRetry = this.#options.clock.after(this.#backOff.nextMs(), () => this.#run());
   }
 
   async #runPass(): Promise<boolean> {

@@ -3,7 +3,7 @@
  * of all open uploads, and abort those that have been idle for too long, by default a week. Every gateway does this for
  * all uploads: duplicate work is harmless, and any gateway may be the last one running.
  */
-import { type Clock, type Log, noop, QuorumError, type Random, s3UploadRecords } from "@quorumfs/core";
+import { backOffMs, type Clock, type Log, noop, QuorumError, type Random, s3UploadRecords } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { BucketNames } from "../buckets/bucket-names.js";
 import type { ListedUpload, StoredPart, UploadRecords } from "./upload-records.js";
@@ -19,11 +19,11 @@ export interface UploadUpkeepOptions {
   readonly log: Log;
 }
 
-const hourMs = 3_600_000;
-/** At least four rounds fit into a part's 24-hour lease. */
-const everyMs = 5 * hourMs;
-/** The first round comes soon, since the leases may be nearly over after a downtime or a series of restarts. */
-const firstAfterMs = 90_000;
+/**
+ * The first round comes soon, since the leases may be nearly over after a downtime or a series of restarts. At least
+ * four of the later ones fit into a part's 24-hour lease.
+ */
+const delays = { firstMs: 90_000, longestMs: 5 * 3_600_000 };
 
 export class UploadUpkeep {
   readonly #options: UploadUpkeepOptions;
@@ -33,16 +33,16 @@ export class UploadUpkeep {
 
   constructor(options: UploadUpkeepOptions) {
     this.#options = options;
-    this.#schedule(firstAfterMs);
+    this.#schedule(1);
   }
 
-  #schedule(delayMs: number): void {
+  #schedule(attempt: number): void {
     const { clock, random } = this.#options;
     // Jitter keeps gateways that started together from running at the same time.
-    this.#cancel = clock.after(delayMs * (0.5 + random.fraction() / 2), () => {
+    this.#cancel = clock.after(backOffMs(attempt, delays, random), () => {
       this.#running = this.run().then((isComplete) => {
-        // The first round may fail because the cluster is still starting, so it is retried with growing delays.
-        if (!this.#isClosed) this.#schedule(isComplete ? everyMs : Math.min(2 * delayMs, everyMs));
+        // The first round may fail because the cluster is still starting. Once one is complete, the delay is the longest.
+        if (!this.#isClosed) this.#schedule(isComplete ? Infinity : attempt + 1);
       });
     });
   }

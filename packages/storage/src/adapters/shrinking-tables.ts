@@ -16,6 +16,7 @@ import { join } from "node:path";
 import {
   alignedMs,
   assert,
+  BackOff,
   type CancelTimer,
   type Log,
   noop,
@@ -33,8 +34,8 @@ const rowsPerStep = 1024;
 const bytesPerStep = 1024 * 1024;
 
 const checkEveryMs = 1000;
-/** The wait after a failed copy doubles up to this, so that a lasting error does not keep the disk busy. */
-const retryMsMax = 6 * 3_600_000;
+/** A lasting error must not keep the disk busy. */
+const retryBackOff = { firstMs: 2 * checkEveryMs, longestMs: 6 * 3_600_000 };
 
 // A copy must gain a hundredth of the volume, within these limits. A busy store always has some free pages.
 const gainBytesMin = 2 ** 20;
@@ -62,9 +63,11 @@ export class ShrinkingTables implements Tables {
   readonly #log: Log | undefined;
   #copy: Copy | undefined;
   readonly #inPlace: InPlaceShrink;
+  readonly #copyBackOff = new BackOff(retryBackOff);
   #retryMs = checkEveryMs;
   /** Apart from that of the copy, which a file system without holes depends on. */
-  #inPlaceRetry = { waitMs: checkEveryMs, atMs: 0 };
+  readonly #inPlaceBackOff = new BackOff(retryBackOff);
+  #inPlaceRetryAtMs = 0;
   #cancelTimer: CancelTimer | undefined;
   #isClosing = false;
   /** Serializes writes and steps. */
@@ -124,12 +127,11 @@ export class ShrinkingTables implements Tables {
   /** Takes the next step, if shrinking is worthwhile and has room. Never rejects. @returns whether steps remain */
   async shrinkSome(): Promise<boolean> {
     if (await this.#copySome()) return true;
-    if (this.#isClosing || performance.now() < this.#inPlaceRetry.atMs) return false;
+    if (this.#isClosing || performance.now() < this.#inPlaceRetryAtMs) return false;
     try {
       return await this.#inPlace.step();
     } catch (error) {
-      const waitMs = Math.min(retryMsMax, 2 * this.#inPlaceRetry.waitMs);
-      this.#inPlaceRetry = { waitMs, atMs: performance.now() + waitMs };
+      this.#inPlaceRetryAtMs = performance.now() + this.#inPlaceBackOff.nextMs();
       if (!this.#isClosing) this.#logFailure(error);
       return false;
     }
@@ -239,13 +241,14 @@ export class ShrinkingTables implements Tables {
     await tables.close();
     await original.replaceWith(copyDirectoryOf(this.#directory));
     await this.#discardCopy();
+    this.#copyBackOff.reset();
     this.#retryMs = checkEveryMs;
     const bytes = original.usedBytes + original.unusedBytes;
     this.#log?.info("store.shrunk", { directory: this.#directory, bytesBefore, bytes });
   }
 
   async #giveUp(error: unknown): Promise<void> {
-    this.#retryMs = Math.min(retryMsMax, this.#retryMs * 2);
+    this.#retryMs = this.#copyBackOff.nextMs();
     this.#logFailure(error);
     await this.#discardCopy();
   }

@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import {
+  BackOff,
   type BucketSettings,
   dayMs,
   expiryTimeMs,
@@ -37,8 +38,7 @@ const by = "its schedule";
 const checkEveryMs = 1000;
 /** A problem may last, and the source can cause one. The files must not stay without a snapshot for that. */
 const usersWaitMsMax = 60_000;
-const retryMsMin = 5000;
-const retryMsMax = 5 * 60_000;
+const retryBackOff = { firstMs: 5000, longestMs: 5 * 60_000 };
 
 export class SnapshotScheduler {
   readonly #options: SchedulerOptions;
@@ -68,7 +68,7 @@ export class SnapshotScheduler {
         await changed;
       } catch {
         // The lock's queue is full.
-        await pause(clock, retryMsMin, stopping);
+        await pause(clock, retryBackOff.firstMs, stopping);
       }
     }
     for (const { stop } of this.#tasks.values()) stop.abort();
@@ -161,7 +161,7 @@ export class SnapshotScheduler {
   async #untilDone(task: Task, work: () => Promise<void>): Promise<void> {
     const { clock, log } = this.#options;
     const { signal } = task.stop;
-    for (let retryMs = retryMsMin; !signal.aborted; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+    for (const backOff = new BackOff(retryBackOff); !signal.aborted;) {
       try {
         await this.#slots.run(async () => (signal.aborted ? undefined : work()));
         task.problem = undefined;
@@ -169,7 +169,7 @@ export class SnapshotScheduler {
       } catch (thrown) {
         task.problem = QuorumError.from(thrown).message;
         if (!signal.aborted) log.warn("snapshot.schedule-failed", { bucket: task.bucket.name, reason: task.problem });
-        await pause(clock, retryMs, signal);
+        await pause(clock, backOff.nextMs(), signal);
       }
     }
   }

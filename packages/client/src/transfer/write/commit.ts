@@ -1,10 +1,12 @@
 /** The last step of an upload: the vote on the version that references its chunks. */
 import {
+  backOffMs,
   type Extent,
   firstPageIndex,
   manifestBytesMax,
   type Clock,
   noop,
+  pause,
   sameBytes,
   Semaphore,
   QuorumError,
@@ -131,9 +133,8 @@ export class CommitTurns {
   }
 }
 
-// The first pause is about one round trip; the longest gives twenty other writers time to finish one write each.
-const pauseFirstMs = 4;
-const pauseLongestMs = 1_000;
+// The first pause averages one round trip; the longest gives twenty other writers time to finish one write each.
+const conflictBackOff = { firstMs: 8, longestMs: 1000 };
 
 /**
  * Lets other writers finish, after a conditional change has lost a race and must start again.
@@ -144,8 +145,7 @@ export async function backOffAfterConflict(
   lifetime: Lifetime,
   round: number,
 ): Promise<void> {
-  const pauseMs = random.fraction() * Math.min(pauseLongestMs, pauseFirstMs * 2 ** round);
-  await lifetime.race(new Promise<void>((resolve) => clock.after(pauseMs, resolve)));
+  await lifetime.race(pause(clock, random.fraction() * backOffMs(round, conflictBackOff)));
 }
 
 export function contentionError(name: string, timeoutMs: number, cause: QuorumError): QuorumError {

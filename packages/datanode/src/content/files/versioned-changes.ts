@@ -9,6 +9,7 @@
  * A head's "pending change" is the removal or amendment of one entry, decided but perhaps not yet carried out.
  */
 import {
+  backOffMs,
   blockOf,
   type CancelSignal,
   type ChangePlan,
@@ -114,7 +115,7 @@ interface RunningChange extends ChangeRequest {
 // The same limits as for the mutations of other files.
 const waitingPerFileMax = 64;
 const attemptsMax = 6;
-const backOffMs = 4;
+const conflictBackOff = { firstMs: 16, longestMs: 128 };
 const clearTimeoutMs = 5000;
 const dayMs = 86_400_000;
 
@@ -246,7 +247,7 @@ export class VersionedChanges {
       const changed = await this.#attempt(run, head);
       if (changed) return changed;
       if (attempt === attemptsMax) throw errorOfOutcome({ kind: "contended" }, displayName(run));
-      if (attempt > 1) await pause(clock, random.fraction() * backOffMs * 2 ** attempt, signal);
+      if (attempt > 1) await pause(clock, random.fraction() * backOffMs(attempt - 1, conflictBackOff), signal);
       // Use an identity round: a read could keep missing a half-written value that the vote keeps finding.
       const { bucket, path, deadlineMs, tracer } = run;
       const file = { bucket, path, deadlineMs, tracer, replacesLost: run.replacesLost === true };

@@ -3,6 +3,7 @@
  * Each entry is linearizable at some instant within the call, but the page is not a snapshot (PROTOCOL.md, "Listings").
  */
 import {
+  BackOff,
   type CancelSignal,
   type Clock,
   gapOfFile,
@@ -13,6 +14,7 @@ import {
   type MergedEntry,
   type MergedRange,
   noop,
+  pause,
   QuorumError,
   assert,
   commonPrefixOf,
@@ -89,7 +91,7 @@ const readsPerBatchMax = 256;
 // Concurrent reads of undecided files: enough to hide the round trips without flooding the replicas.
 const readsAtOnceMax = 32;
 // Pause between attempts. A new layout reaches all nodes within milliseconds, but another one may follow it.
-const layoutPauseMs = { first: 10, longest: 200 } as const;
+const layoutBackOff = { firstMs: 10, longestMs: 200 };
 
 export class Lister {
   readonly #options: ListerOptions;
@@ -164,7 +166,7 @@ export class Lister {
   ): Promise<MergedRange & Pick<RangeYield, "keysRead">> {
     const { bucket, query, deadlineMs, withMarkers = false, skipsLost, onGap, shows, checksEpoch } = request;
     const { store, ranges, clock } = this.#options;
-    for (let pauseMs: number = layoutPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, layoutPauseMs.longest)) {
+    for (const backOff = new BackOff(layoutBackOff); ;) {
       const { view } = store;
       if (!view.layout)
         throw new QuorumError({ code: "unavailable", message: view.forming ?? "this DataNode has no layout yet" });
@@ -193,6 +195,7 @@ export class Lister {
       } catch (thrown) {
         const error = QuorumError.from(thrown);
         if (error.code !== "precondition_failed") throw error;
+        const pauseMs = backOff.nextMs();
         if (clock.nowMs() + pauseMs >= deadlineMs || signal.aborted) throw layoutChanged(error);
         await this.#waitForNewerView(view, pauseMs);
       }
@@ -202,7 +205,7 @@ export class Lister {
   /** Pauses, then fetches a newer view unless one has arrived. */
   async #waitForNewerView(view: ClusterView, pauseMs: number): Promise<void> {
     const { store, clock, refresh } = this.#options;
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await pause(clock, pauseMs);
     if (store.view === view) await refresh().catch(noop);
   }
 

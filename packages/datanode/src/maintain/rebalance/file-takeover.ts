@@ -3,6 +3,7 @@
  * round.
  */
 import {
+  backOffMs,
   type Ballot,
   type Clock,
   compareBallots,
@@ -32,8 +33,8 @@ const roundTimeoutMs = 10_000;
 /** The nodes of the new group may preempt each other's rounds, so a round is tried several times. */
 const roundsMax = 5;
 
-/** How long to wait for a writer's vote after the first lost round. It doubles with each round, to 1.6 s. */
-const voteWaitMs = 100;
+/** How long to wait for a writer's vote after a lost round. */
+const voteWait = { firstMs: 100, longestMs: 1600 };
 
 /** A file to take over. */
 export interface FileToTake {
@@ -147,7 +148,7 @@ export class FileTakeover {
         // A slow node loses every round against a constant writer. A vote for that writer is just as good, but needs
         // time to arrive: the promise of a new round would make this replica refuse it.
         const isBusy = error.details.retryAfterMs !== undefined && !error.details.nodes?.length;
-        if (isBusy && !watch.hasVoted) await pause(clock, voteWaitMs * 2 ** (round - 1), file.signal);
+        if (isBusy && !watch.hasVoted) await pause(clock, backOffMs(round, voteWait), file.signal);
         if (watch.hasVoted) return await replica.settled().then(() => "held" as const);
         if (round >= roundsMax || !error.retryable) throw error;
       } finally {

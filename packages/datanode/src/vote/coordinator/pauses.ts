@@ -1,4 +1,4 @@
-import type { Random } from "@quorumfs/core";
+import { backOffMs, type Random } from "@quorumfs/core";
 
 // Bounds on the wait for stragglers. Timers are inexact below the minimum. Above the maximum, waiting costs more than
 // the round that it may save.
@@ -56,7 +56,8 @@ export class Pauses {
    * @param lostMs how long the attempt took, if another coordinator has overtaken it
    */
   backOffMs(attempt: number, lostMs = 0): number {
-    const usualMs = Math.min(backOffMaxMs, Math.max(backOffFirstMs, this.#meanMs) * 2 ** attempt);
+    const firstMs = 2 * Math.max(backOffFirstMs, this.#meanMs);
+    const usualMs = backOffMs(attempt, { firstMs, longestMs: backOffMaxMs });
     const slowMs = Math.min(slowBackOffMaxMs, lostMs * Math.min(attempt, backOffAttempts));
     return 1 + this.#random.fraction() * Math.max(usualMs, slowMs);
   }

@@ -3,7 +3,7 @@
  * first fault, so that the first use of each feature falls into it.
  */
 import type { SuperNodeInfo } from "@quorumfs/client";
-import { type Clock, pause, splitAddress } from "@quorumfs/core";
+import { BackOff, type Clock, pause, splitAddress } from "@quorumfs/core";
 import { Prng } from "../../simulation/prng.js";
 import { expectRefusal, expectThat, failureText } from "../daily/expect.js";
 import type { Host, Key, Lan } from "./adapters/lan.js";
@@ -40,9 +40,9 @@ const settleMs = 15_000;
 const keysSpreadMs = 3000;
 const patienceMs = 120_000;
 /** The pauses grow, so that requests meet both pooled connections and those that have been closed as idle. */
-const roundPauseMs = { first: 3000, longest: 12_000 };
+const roundPauses = { firstMs: 3000, longestMs: 12_000 };
 /** Only a brief run lets the pauses grow: many attempts start a command, which takes processor time from the servers. */
-const retryPauseMs = { first: 500, longest: 4000 };
+const retryPauses = { firstMs: 500, longestMs: 4000 };
 /** The ways of keeping a key from writing, as arguments of `quorumfs key`. */
 const withdrawals = {
   deleted: ["delete"],
@@ -139,8 +139,8 @@ class Run {
     const settling = config.isBrief || this.#loadWhileSettling(host, round);
     if (!config.isBrief) await pause(clock, settleMs);
     await this.#check("files", host, round);
-    for (let pauseMs = roundPauseMs.first; !over.aborted; pauseMs = Math.min(2 * pauseMs, roundPauseMs.longest)) {
-      await pause(clock, config.isBrief ? settleMs : pauseMs, over);
+    for (const backOff = new BackOff(roundPauses); !over.aborted;) {
+      await pause(clock, config.isBrief ? settleMs : backOff.nextMs(), over);
       if (!(config.isBrief && over.aborted)) await this.#check("files", host, round);
     }
     await settling;
@@ -218,7 +218,7 @@ class Run {
     const { passed, violations } = this.#report;
     const { name } = this.#phase;
     const beganMs = this.#elapsedMs;
-    for (let pauseMs = retryPauseMs.first; ; pauseMs = Math.min(2 * pauseMs, retryPauseMs.longest)) {
+    for (const backOff = new BackOff(retryPauses); ;) {
       try {
         const result = await attempt();
         passed[name] = (passed[name] ?? 0) + 1;
@@ -232,7 +232,7 @@ class Run {
           return undefined;
         }
       }
-      await pause(clock, config.isBrief ? pauseMs : retryPauseMs.first);
+      await pause(clock, config.isBrief ? backOff.nextMs() : retryPauses.firstMs);
     }
   }
 
