@@ -537,9 +537,6 @@ importers:
       '@quorumfs/service':
         specifier: workspace:*
         version: link:../service
-      hash-wasm:
-        specifier: 4.13.0
-        version: 4.13.0
       lru-cache:
         specifier: 11.6.12
         version: 11.6.12
