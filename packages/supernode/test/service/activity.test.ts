@@ -49,9 +49,14 @@ describe("activity", () => {
   });
 
   test("a watch gets all available history, or an empty first message if it asks for none", async () => {
+    const fromStart = watch(900);
+    await fixture.clock.advance(20_000);
+    await fromStart.end();
     const [all, none] = [watch(900), watch(0)];
     await fixture.clock.advance(1000);
-    expect(all.messages[0]?.length).toBeGreaterThanOrEqual(0);
+    const timesOf = (samples: ActivitySample[]) => samples.map(({ atMs }) => atMs);
+    expect(all.messages[0].length).toBeGreaterThanOrEqual(20);
+    expect(timesOf(all.messages[0])).toEqual(timesOf(fromStart.messages.flat()));
     expect(none.messages.map((samples) => samples.length)).toEqual([0, 1]);
     await all.end();
     await none.end();
