@@ -13,12 +13,9 @@ import { QuorumError, type TableWrite } from "@quorumfs/core";
 /** A group is closed at this size, which bounds the dirty pages of one transaction. */
 const groupBytesMax = 16 * 1024 * 1024;
 
-interface Group {
+interface Group extends PromiseWithResolvers<void> {
   readonly writes: TableWrite[];
   bytes: number;
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: QuorumError) => void;
 }
 
 export class GroupCommit {
@@ -72,7 +69,7 @@ export class GroupCommit {
     const last = this.#groups.at(-1);
     const isBeingApplied = this.#isApplying && this.#groups.length === 1;
     if (last && !isBeingApplied && last.bytes < groupBytesMax) return last;
-    const group = newGroup();
+    const group = { writes: [], bytes: 0, ...Promise.withResolvers<void>() };
     this.#groups.push(group);
     return group;
   }
@@ -116,19 +113,4 @@ export function writeFailureOf(cause: unknown): QuorumError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   const message = `the disk refused a write (${reason}); the process acknowledges nothing more until it is restarted`;
   return new QuorumError({ code: "unavailable", message, cause });
-}
-
-function newGroup(): Group {
-  const { promise, resolve, reject } = withResolvers();
-  return { writes: [], bytes: 0, promise, resolve, reject };
-}
-
-function withResolvers(): Pick<Group, "promise" | "resolve" | "reject"> {
-  let resolve: () => void = () => undefined;
-  let reject: (error: QuorumError) => void = () => undefined;
-  const promise = new Promise<void>((onResolve, onReject) => {
-    resolve = onResolve;
-    reject = onReject;
-  });
-  return { promise, resolve, reject };
 }

@@ -14,8 +14,7 @@ test.each([
   await bench.write(Object.fromEntries(Array.from({ length: count }, (_, at) => [`site/${at}`, "x".repeat(size)])));
   const put = cluster.put.bind(cluster);
   let [running, runningMax] = [0, 0];
-  let onFull: () => void;
-  const full = new Promise<void>((resolve) => (onFull = resolve));
+  const { promise: full, resolve: onFull } = Promise.withResolvers<void>();
   jest.spyOn(cluster, "put").mockImplementation(async (...args) => {
     runningMax = Math.max(runningMax, (running += 1));
     if (running === expected) setTimeout(onFull, 20);

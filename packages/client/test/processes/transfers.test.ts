@@ -28,7 +28,7 @@ describe("upload", () => {
     await client.put(name, old);
     const requestId = "0f112233445566778899aabbccddeeff";
     const abort = new AbortController();
-    const held = deferred();
+    const held = Promise.withResolvers();
     let hasCommitted = false;
     const put = client.put(name, heldBack(content, 6 * mebibyte, held.promise), {
       requestId,
@@ -73,7 +73,7 @@ describe("download", () => {
 // Last, because the node stays down.
 test("an upload succeeds when a DataNode is killed halfway", async () => {
   const content = sample(13 * mebibyte, 1);
-  const killed = deferred();
+  const killed = Promise.withResolvers();
   await client.put(name, heldBack(content, 6 * mebibyte, killed.promise), {
     onProgress: ({ bytes }) => {
       if (bytes >= 4 * mebibyte) killed.resolve(cluster.kill(1));
@@ -92,10 +92,4 @@ async function startDownload(reader: QuorumFs, file: string): Promise<{ rest(): 
   return {
     rest: async () => Buffer.concat([first.value, await readAll({ [Symbol.asyncIterator]: () => pieces })]),
   };
-}
-
-function deferred(): { readonly promise: Promise<unknown>; resolve(value: unknown): void } {
-  let resolve: (value: unknown) => void = () => undefined;
-  const promise = new Promise<unknown>((onResolve) => (resolve = onResolve));
-  return { promise, resolve };
 }

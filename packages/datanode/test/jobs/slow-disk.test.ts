@@ -50,8 +50,7 @@ test("no scan fetches more rows at once than it can read in one step", async () 
 });
 
 test("a lone node serves, and is in sync, while its scans wait for the disk", async () => {
-  let deliver;
-  const fetched = new Promise((resolve) => (deliver = resolve));
+  const { promise: fetched, resolve: deliver } = Promise.withResolvers();
   const records = Object.assign(disk.table("records"), { prefetcher: { range: () => fetched, keys: () => undefined } });
   try {
     await cluster.startNode(0, disk);

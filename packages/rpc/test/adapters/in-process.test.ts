@@ -58,8 +58,7 @@ function block(port) {
 
 /** Opens a call, and returns both of its ends. */
 async function open(method, { own = undefined, inProcess = true, signal = undefined } = {}) {
-  let onCall;
-  const called = new Promise((resolve) => (onCall = resolve));
+  const { promise: called, resolve: onCall } = Promise.withResolvers();
   const routes = [duplexRoute(method, (served, call) => onCall({ served, call }))];
   const listener = await networkOf(await authority.issue(server)).listen({ host: "127.0.0.1", port: 0, routes });
   if (link) {

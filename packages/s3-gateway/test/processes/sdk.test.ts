@@ -219,8 +219,7 @@ describe("transfers", () => {
         return Body as Readable;
       }),
     );
-    let sendRest = (): void => undefined;
-    const resumed = new Promise<void>((resolve) => (sendRest = resolve));
+    const { promise: resumed, resolve: sendRest } = Promise.withResolvers<void>();
     async function* pausingBody() {
       yield content.subarray(0, 1000);
       await resumed;

@@ -139,8 +139,7 @@ describe("serve http", () => {
     }));
 
   test("disconnects a scraper that never reads, and keeps serving others", () => {
-    let onCutOff: () => void = () => undefined;
-    const cutOff = new Promise<void>((resolve) => (onCutOff = resolve));
+    const { promise: cutOff, resolve: onCutOff } = Promise.withResolvers<void>();
     const page = "x".repeat(64 * 1024 * 1024);
     const handler: HttpHandler = (_request, response) => {
       response.on("close", onCutOff);
@@ -190,8 +189,7 @@ describe("serve http", () => {
 
   test("close lets a running scrape finish, cuts off a hanging one, and is idempotent", async () => {
     let finish: () => void = () => undefined;
-    let onBegun: () => void = () => undefined;
-    const begun = new Promise<void>((resolve) => (onBegun = resolve));
+    const { promise: begun, resolve: onBegun } = Promise.withResolvers<void>();
     const serving = await serveHttp({
       host: "127.0.0.1",
       port: 0,

@@ -258,8 +258,7 @@ describe("content files in a directory", () => {
     const { files, fileSystem } = await opened();
     const at = await publish(files, "aa", Buffer.from("content"));
     const idle = fileSystem.descriptors;
-    let release: () => void = () => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     fileSystem.waitWhen((step) => (step.operation === "read" ? released : undefined));
     const target = Buffer.alloc(7);
     const reading = files.read(at, 0, target);
@@ -329,8 +328,7 @@ describe("content files in a directory", () => {
   test("after a failed fsync, publish also fails for a file that had already been synced", async () => {
     const { files, fileSystem } = await opened();
     await publish(files, "aa");
-    let release: () => void = () => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     fileSystem.waitWhen((step) => (step.operation === "syncDirectory" ? released : undefined));
     const waiting = publish(files, "bb", Buffer.from("x"));
     await turnUntil(() => fileSystem.steps.at(-1)?.operation === "syncDirectory");

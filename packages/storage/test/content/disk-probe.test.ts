@@ -46,8 +46,7 @@ describe("disk probe", () => {
 
   it("runs only one measurement at a time", async () => {
     const { fileSystem, probe } = open();
-    let release: () => void = () => undefined;
-    const held = new Promise<void>((resolve) => (release = resolve));
+    const { promise: held, resolve: release } = Promise.withResolvers<void>();
     fileSystem.waitWhen(({ operation }) => (operation === "sync" ? held : undefined));
     const first = probe.measure(1);
     await expect(probe.measure(1)).rejects.toMatchObject({ code: "resource_exhausted" });

@@ -152,8 +152,7 @@ describe("damaged files", () => {
     async (what) => {
       const { node, place } = await startWithChunk();
       const readAsIs = node.files.read.bind(node.files);
-      let resume: () => void = () => undefined;
-      const held = new Promise<void>((resolve) => (resume = resolve));
+      const { promise: held, resolve: resume } = Promise.withResolvers<void>();
       node.files.read = async (from, offset, target) => {
         if (from === place) await held;
         return readAsIs(from, offset, target);

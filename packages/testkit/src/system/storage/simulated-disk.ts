@@ -9,11 +9,8 @@ import type { RowWrite, Volume } from "./volume.js";
 const keyBytesMax = 1978;
 
 /** Commits that become durable together. */
-interface CommitGroup {
+interface CommitGroup extends PromiseWithResolvers<void> {
   readonly commits: (readonly RowWrite[])[];
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
 }
 
 /**
@@ -67,7 +64,7 @@ export class SimulatedDisk implements Disk {
     }));
     for (const { table } of writes) this.#volume.onAccess?.(table.name);
     if (this.#readsSeeUnsynced) this.#makeVisible(rowWrites);
-    this.#nextGroup ??= newGroup();
+    this.#nextGroup ??= { commits: [], ...Promise.withResolvers<void>() };
     const group = this.#nextGroup;
     group.commits.push(rowWrites);
     if (group.commits.length === 1 && !this.#syncingGroup) this.#process.clock.endOfTurn(() => this.#syncNext());
@@ -175,14 +172,4 @@ class SimulatedTable implements Table {
   count(): number {
     return this.rows.size;
   }
-}
-
-function newGroup(): CommitGroup {
-  let resolve: () => void = () => undefined;
-  let reject: (error: Error) => void = () => undefined;
-  const promise = new Promise<void>((onResolve, onReject) => {
-    resolve = onResolve;
-    reject = onReject;
-  });
-  return { commits: [], promise, resolve, reject };
 }

@@ -44,8 +44,7 @@ async function abortAfterLatePart(disaster, fs): Promise<void> {
 
 /** Begins a write whose source stalls after the first chunk. @returns a function that lets it finish */
 async function stalledWrite(disaster, write: (source: AsyncIterable<Uint8Array>) => Promise<unknown>) {
-  let goOn;
-  const stall = new Promise((resolve) => (goOn = resolve));
+  const { promise: stall, resolve: goOn } = Promise.withResolvers();
   async function* source() {
     yield Buffer.alloc(chunkBytesMax + 1, 1);
     await stall;
