@@ -13,7 +13,8 @@ import type { Scratch } from "./draft.js";
 import { SystemError } from "./errno.js";
 import { FileKeys, keyOf } from "./file-keys.js";
 import { type Found, InodeTable } from "./inode-table.js";
-import { directoryPrefix, type Inode, type InodeContext, isWithin } from "./inode.js";
+import type { Inode, InodeContext } from "./inode.js";
+import { directoryPrefix, isWithin } from "./paths.js";
 import { type DirectoryEntry, isEmptyDirectory, Listing } from "./listing.js";
 import {
   decodeValue,
@@ -190,8 +191,8 @@ export class FileSystem {
       const refusal = isExclusive ? undefined : await this.#remote.refusalOfPut(path, planned, caller);
       if (refusal) throw new SystemError(refusal);
       const inode = this.inodes.add(path, "file");
-      inode.create(edits, { pid: caller.pid, isExclusive, ...heritage });
-      inode.noteChecked();
+      inode.changes.create(edits, { pid: caller.pid, isExclusive, ...heritage });
+      inode.changes.noteChecked();
       this.inodes.noteOwnEntry(path);
       this.inodes.refresh(inode, this.inodes.epoch);
       return this.files.attach(inode, openMode, caller);
@@ -246,7 +247,7 @@ export class FileSystem {
     const version = { content: () => Buffer.from(text), attributes: edited({}, edits), ...heritage };
     const file = await this.#remote.put(kind === "directory" ? directoryPrefix(path) : path, version, caller);
     const inode = this.inodes.add(path, kind);
-    inode.created(file, { pid: caller.pid, isExclusive: true, ...heritage });
+    inode.own.created(file, { pid: caller.pid, isExclusive: true, ...heritage });
     this.inodes.noteOwnEntry(path);
     this.inodes.refresh(inode, epoch);
     return inode;

@@ -4,7 +4,8 @@
  */
 import type { FileChange, FileInfo } from "@quorumfs/client";
 import { SystemError } from "./errno.js";
-import { Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
+import { Inode, type InodeContext } from "./inode.js";
+import { isWithin, splitPath } from "./paths.js";
 import { type Kind, nanoseconds } from "./metadata.js";
 
 /** The kernel's caches. */
@@ -147,7 +148,7 @@ export class InodeTable {
     const inode = this.#byId.get(id);
     if (!inode || (inode.lookups -= count) > 0) return;
     this.#byId.delete(id);
-    if (!inode.isDirty && !inode.saveError) this.detach(inode);
+    if (!inode.isDirty && !inode.changes.saveError) this.detach(inode);
   }
 
   noteChange(path: string): void {
@@ -210,7 +211,7 @@ export class InodeTable {
   /** @param path where the kernel has the inode */
   expire(inode: Inode, path = inode.path): void {
     inode.freshUntilMs = 0;
-    inode.checkDueMs = 0;
+    inode.changes.checkDueMs = 0;
     this.#kernel.expireAttributes(inode.id);
     this.#expireName({ id: inode.id, path }, { evict: false });
   }

@@ -2,7 +2,8 @@
 import type { FileInfo } from "@quorumfs/client";
 import { comparePaths } from "@quorumfs/core";
 import type { InodeTable } from "./inode-table.js";
-import { directoryPrefix, type Inode, type InodeContext, splitPath } from "./inode.js";
+import type { Inode, InodeContext } from "./inode.js";
+import { directoryPrefix, splitPath } from "./paths.js";
 import { type Kind, kindOfFile, nameBytesMax } from "./metadata.js";
 import type { Call, Listed } from "./remote.js";
 

@@ -2,7 +2,8 @@
  * Modes, owners, times and extended attributes, stored as attributes of the file. `mode` (octal: `0100644`) and `mtime`
  * (seconds since 1970) are shared with `quorumfs put --preserve`, rclone and s3fs. Values in other formats are ignored.
  */
-import { checkAttributes, type fileTypeBits, formatPosixMode, parsePosixMode } from "@quorumfs/core";
+import type { FileInfo } from "@quorumfs/client";
+import { checkAttributes, type fileTypeBits, formatPosixMode, parsePosixMode, plaintextSizeOf } from "@quorumfs/core";
 import { SystemError } from "./errno.js";
 
 export type Attributes = Readonly<Record<string, string>>;
@@ -31,6 +32,10 @@ const nsPerSecond = 1_000_000_000n;
 
 export function nanoseconds(ms: number): bigint {
   return BigInt(Math.floor(ms)) * 1_000_000n;
+}
+
+export function sizeOf(file: FileInfo | undefined): number {
+  return file ? plaintextSizeOf(file) : 0;
 }
 
 export function kindOfFile({ mode }: Attributes): Kind {

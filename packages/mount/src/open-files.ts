@@ -91,13 +91,14 @@ export class OpenFiles {
       if (!inode.isRemoved) await this.#validate(inode, caller);
       if (mode.writes && !inode.isRemoved) await this.#checkWritable(inode, mode, caller);
       // `cp` would put the empty placeholder in the place of a good file, as a rename would.
-      if (!mode.writes && inode.size === 0) inode.checkSaved();
-      if (inode.writers === 0) inode.expireClaim();
-      if (mode.truncates) await inode.truncate(0, caller);
+      if (!mode.writes && inode.size === 0) inode.changes.checkSaved();
+      if (inode.writers === 0) inode.own.expireClaim();
+      if (mode.truncates) await inode.changes.truncate(0, caller);
       // Store the truncation now: other machines cannot append to a local draft.
       if (mode.truncates && mode.appends) await this.#storeTruncation(inode, caller);
       // Filling the page cache saves a READ. It cannot block, since the inode has never been open for reading.
-      const content = mode.reads && !mode.appends && !inode.usesPageCache ? await inode.inlineContent() : undefined;
+      const content =
+        mode.reads && !mode.appends && !inode.usesPageCache ? await inode.reader.inlineContent() : undefined;
       if (content) this.#options.kernel.storePages(inode.id, content);
       return this.attach(inode, mode, caller);
     });
@@ -106,26 +107,26 @@ export class OpenFiles {
   /** Refuses now what the cluster would refuse at the close, whose result a shell ignores. */
   async #checkWritable(inode: Inode, { reads, appends, truncates }: OpenMode, call: Call): Promise<void> {
     // Unsaved changes have spared this open its vote, so it cannot rule out a conflict.
-    if (!inode.isDirty) inode.noteChecked();
+    if (!inode.isDirty) inode.changes.noteChecked();
     // An append leaves a plain file plain.
-    const planned = appends && !truncates ? { attributes: inode.attributes } : inode.planned;
+    const planned = appends && !truncates ? { attributes: inode.attributes } : inode.changes.planned;
     const errno = await this.#context.remote.refusalOfPut(inode.path, planned, call);
     if (!errno) return;
-    inode.checkDueMs = 0;
+    inode.changes.checkDueMs = 0;
     // A database is opened for writing even to be read, which must work on a full disk.
     if (errno !== "EACCES" && reads && !truncates) return;
-    inode.noteRefusal(errno);
+    inode.changes.noteRefusal(errno);
     throw new SystemError(errno);
   }
 
   async #storeTruncation(inode: Inode, call: Call): Promise<void> {
     try {
-      await inode.store(call);
+      await inode.changes.store(call);
     } catch (thrown) {
       // The open fails, so its truncation must not take effect later.
       if (inode.editors === 0) {
-        inode.discard();
-        inode.endEditing();
+        inode.changes.discard();
+        inode.changes.endEditing();
       }
       throw thrown;
     }
@@ -140,13 +141,13 @@ export class OpenFiles {
     const { epoch } = this.#inodes;
     const early = this.earlyOpens.take(caller.pid, inode);
     if (early && this.#inodes.at(path) === inode && early.file.etag === inode.file?.etag)
-      return inode.offerReader(early);
+      return inode.reader.offer(early);
     early?.close();
     const handle = await this.#context.remote.open(path, caller);
     const kind = handle && kindOfFile(handle.file.attributes);
     if (handle && kind && this.#inodes.at(path) === inode && inode.adopt(kind, handle.file)) {
       this.#inodes.refresh(inode, epoch);
-      return inode.offerReader(handle);
+      return inode.reader.offer(handle);
     }
     handle?.close();
     // The kernel retries only once, so accept this inode. It is at least as new as the vote of the first attempt.
@@ -204,14 +205,15 @@ export class OpenFiles {
     try {
       await this.#write(file, offset, bytes, call);
       // No program would see a write-back fail, and the pages after it would be missing from the kept changes.
-      if (inode.isCheckDue && !isWriteBack)
+      if (inode.changes.isCheckDue && !isWriteBack)
         await this.#uninterrupted(inode, call, (ownCall) =>
-          this.#noticingConflict(inode, inode.checkStorable(ownCall)),
+          this.#noticingConflict(inode, inode.changes.checkStorable(ownCall)),
         );
     } catch (thrown) {
-      const errno = inode.writeError ?? refusalOf(thrown);
-      if (errno && offset === undefined) inode.noteRefusal(errno);
-      else if (errno) await inode.exclusive(neverInterrupted, () => inode.abandon(errno, this.#backgroundCall(noop)));
+      const errno = inode.changes.writeError ?? refusalOf(thrown);
+      if (errno && offset === undefined) inode.changes.noteRefusal(errno);
+      else if (errno)
+        await inode.exclusive(neverInterrupted, () => inode.changes.abandon(errno, this.#backgroundCall(noop)));
       throw thrown;
     }
   }
@@ -233,9 +235,9 @@ export class OpenFiles {
       });
     }
     await inode.exclusive(call, () =>
-      offset === undefined ? inode.append(bytes, call) : inode.write(offset, bytes, call),
+      offset === undefined ? inode.appends.append(bytes, call) : inode.changes.write(offset, bytes, call),
     );
-    if (inode.isBehind && this.#inodes.at(inode.path) === inode) {
+    if (inode.appends.isBehind && this.#inodes.at(inode.path) === inode) {
       // The next lookup gives the later version a new inode, unless this one is no longer pinned by then.
       this.#inodes.expire(inode);
     }
@@ -243,7 +245,7 @@ export class OpenFiles {
     if (isDirect && inode.usesPageCache) await this.#options.kernel.expirePages(inode.id, start);
     await this.#room.admit(inode, call);
     // The upload may have been refused while this write waited for it.
-    if (offset !== undefined && inode.writeError) throw new SystemError(inode.writeError);
+    if (offset !== undefined && inode.changes.writeError) throw new SystemError(inode.changes.writeError);
   }
 
   /** Unless the caller has the file open (`ftruncate`), the new size is stored at once. */
@@ -251,7 +253,7 @@ export class OpenFiles {
     checkSize(size);
     const file = isOpen ? undefined : await this.open(inode, { reads: true, writes: true }, caller);
     try {
-      await inode.exclusive(caller, () => inode.truncate(size, caller));
+      await inode.exclusive(caller, () => inode.changes.truncate(size, caller));
       if (file) await this.sync(inode, caller);
     } finally {
       if (file) void this.release(file);
@@ -262,8 +264,8 @@ export class OpenFiles {
     for (;;) {
       let [usedBytes, largest] = [0, undefined as Inode | undefined];
       for (const inode of this.#context.dirty) {
-        usedBytes += inode.scratchBytes;
-        if (!inode.isRemoved && inode.scratchBytes > (largest?.scratchBytes ?? 0)) largest = inode;
+        usedBytes += inode.changes.scratchBytes;
+        if (!inode.isRemoved && inode.changes.scratchBytes > (largest?.changes.scratchBytes ?? 0)) largest = inode;
       }
       if (usedBytes < this.#options.scratchBytesMax) return;
       // Only deleted files hold the space, and those cannot be stored.
@@ -278,7 +280,7 @@ export class OpenFiles {
   /** Called for each `close` of a descriptor, of which one open file can have many. */
   async flush(file: OpenFile, caller: Caller): Promise<void> {
     const { inode, writes } = file;
-    if (!writes || !(inode.isDirty || inode.hasConflict || inode.writeError)) return;
+    if (!writes || !(inode.isDirty || inode.hasConflict || inode.changes.writeError)) return;
     if (!(await this.#mayAwaitLastClose(file, caller))) await this.sync(inode, caller);
   }
 
@@ -288,12 +290,12 @@ export class OpenFiles {
    */
   async #mayAwaitLastClose(file: OpenFile, caller: Caller): Promise<boolean> {
     const { inode } = file;
-    if (inode.writeError) return false;
+    if (inode.changes.writeError) return false;
     // With several opens, the remaining descriptor may belong to another one, and this close may be the last of its own.
     if (inode.hasConflict || inode.isRemoved || (inode.writers > 1 && inode.size > 0)) return false;
     if (!this.#options.processes.staysOpen(file, caller.pid)) return false;
     // A command checks its close and the shell does not, so a refusal must come now.
-    return inode.size === 0 || inode.isStorable(caller);
+    return inode.size === 0 || inode.changes.isStorable(caller);
   }
 
   /** Stores the unsaved changes. If the call is interrupted, the store goes on. */
@@ -318,7 +320,7 @@ export class OpenFiles {
   async #store(inode: Inode, call: Call): Promise<void> {
     const { epoch } = this.#inodes;
     const { isDirty } = inode;
-    await this.#noticingConflict(inode, inode.store(call));
+    await this.#noticingConflict(inode, inode.changes.store(call));
     if (!isDirty) return;
     this.#inodes.refresh(inode, epoch);
     // The new version has a new ctime.
@@ -347,12 +349,12 @@ export class OpenFiles {
     await inode.exclusive(neverInterrupted, async () => {
       if (inode.editors > 0) return;
       await this.#storeOrKeep(inode);
-      if (inode.writeError) {
-        inode.endEditing();
+      if (inode.changes.writeError) {
+        inode.changes.endEditing();
         if (!inode.file) this.#inodes.detach(inode);
         this.#inodes.expire(inode);
       }
-      if (inode.handles === 0) inode.closeReader();
+      if (inode.handles === 0) inode.reader.close();
     });
   }
 
@@ -363,7 +365,7 @@ export class OpenFiles {
   async replace<Result>(path: string, call: Call, act: (inode?: Inode) => Promise<Result>): Promise<Result> {
     const inode = this.#inodes.at(path);
     const replace = async (): Promise<Result> => {
-      await inode?.retainContent(call);
+      await inode?.reader.retain(call);
       const result = await act(inode);
       this.#inodes.noteChange(path);
       this.locks.onMove({ from: path });
@@ -378,11 +380,11 @@ export class OpenFiles {
 
   /** Stores the unsaved changes, or else keeps them locally. */
   async #storeOrKeep(inode: Inode): Promise<void> {
-    if (inode.isRemoved && inode.handles === 0) inode.discard();
+    if (inode.isRemoved && inode.handles === 0) inode.changes.discard();
     if (inode.isRemoved || !inode.isDirty) return;
     const call = this.#backgroundCall(noop);
     await this.#store(inode, call).catch((thrown: unknown) =>
-      inode.keepLocally(thrown instanceof Error ? thrown.message : errnoOf(thrown), call),
+      inode.changes.keepLocally(thrown instanceof Error ? thrown.message : errnoOf(thrown), call),
     );
   }
 

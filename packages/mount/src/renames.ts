@@ -8,7 +8,8 @@ import { contentTypeAfterRename } from "./content-type.js";
 import { type Errno, errnoOf, SystemError } from "./errno.js";
 import { keyOf } from "./file-keys.js";
 import type { InodeTable } from "./inode-table.js";
-import { directoryPrefix, type Inode, type InodeContext, isWithin, splitPath } from "./inode.js";
+import type { Inode, InodeContext } from "./inode.js";
+import { directoryPrefix, isWithin, splitPath } from "./paths.js";
 import { isEmptyDirectory } from "./listing.js";
 import type { Caller, OpenFiles } from "./open-files.js";
 import type { Heritage } from "./predecessors.js";
@@ -67,18 +68,18 @@ export class Renames {
     await inode.exclusive(caller, async () => {
       const file = await remote.stat(from, caller);
       // A failed save no longer matters if another machine has written the file since.
-      if (file?.etag === inode.file?.etag) inode.checkSaved();
+      if (file?.etag === inode.file?.etag) inode.changes.checkSaved();
       if (!file || inode.path !== from) throw new SystemError("ENOENT");
       const isNewName = inode.kind === "file" && splitPath(from).name !== splitPath(to).name;
       const edits = isNewName ? contentTypeAfterRename(file.attributes, { from, to }) : {};
       const options = { ifAbsent, edits, ...(await this.#heritageOf(inode, { file, to }, caller)) };
       const copy = await this.#files.replace(to, caller, () => remote.copy(file, to, options, caller));
       // An editor keeps its backup beside the file.
-      const mayBeBackup = splitPath(from).directory === splitPath(to).directory && !inode.isUntagged(file);
+      const mayBeBackup = splitPath(from).directory === splitPath(to).directory && !inode.own.isUntagged(file);
       predecessors.note(from, { encryption: keyOf(file), tagsOf: mayBeBackup ? copy : undefined });
       const { epoch } = this.#inodes;
       // The content of a temporary file lives on under its real name, and should not count twice.
-      const isTemporary = isNewName && inode.isTemporary(file, { pid: caller.pid, to });
+      const isTemporary = isNewName && inode.own.isTemporary(file, { pid: caller.pid, to });
       const isPurged = isTemporary && (await remote.purge(file, { ifVersion: file.version }, caller));
       if (!isPurged) await this.#deleteCopied(from, file, caller);
       this.#inodes.noteChange(from);
@@ -98,7 +99,7 @@ export class Renames {
     const takesKey = !hasEnvelope(file) || keyOf(file) !== undefined;
     const heritage = takesKey ? { encryption: keys.forRename(encryption) } : {};
     // Any other file keeps its own tags, which the key may be unable to see.
-    if (!inode.isUntagged(file)) return heritage;
+    if (!inode.own.isUntagged(file)) return heritage;
     // The kernel has looked the target up.
     const replaced = this.#inodes.at(to) && (await remote.stat(to, call));
     return { ...heritage, tagsOf: replaced ?? tagsOf };
@@ -123,7 +124,8 @@ export class Renames {
       throw new SystemError(target.ifAbsent ? "EEXIST" : "ENOTEMPTY");
     for (const inode of [...dirty]) if (isWithin(inode.path, source)) await this.#files.sync(inode, caller);
     for (const inode of this.#inodes.within(source)) {
-      if (inode.saveError && (await remote.stat(inode.path, caller))?.etag === inode.file?.etag) inode.checkSaved();
+      if (inode.changes.saveError && (await remote.stat(inode.path, caller))?.etag === inode.file?.etag)
+        inode.changes.checkSaved();
     }
     await this.#checkPaths(prefix, renamed, caller);
 

@@ -29,7 +29,7 @@ export interface Demand {
 }
 
 interface Writer {
-  readonly demand: Demand | undefined;
+  readonly changes: { readonly demand: Demand | undefined };
 }
 
 interface Figures {
@@ -88,7 +88,7 @@ export class Room {
 
   /** Call after each write. @throws SystemError `ENOSPC`, `EDQUOT`, `EINTR` */
   async admit(writer: Writer, call: Call): Promise<void> {
-    const { demand } = writer;
+    const { demand } = writer.changes;
     if (!demand) return;
     const { draft, uploadBytes } = demand;
     this.#budgetBytes -= Math.max(0, uploadBytes - (this.#chargedBytes.get(draft) ?? 0)) * overheadFactor;
@@ -137,11 +137,11 @@ export class Room {
   }
 
   #sum(bytesOf: (demand: Demand) => number): number {
-    return [...this.#writers].reduce((sum, { demand }) => sum + (demand ? bytesOf(demand) : 0), 0);
+    return [...this.#writers].reduce((sum, { changes: { demand } }) => sum + (demand ? bytesOf(demand) : 0), 0);
   }
 
   async #awaitUpload(writer: Writer, call: Call): Promise<void> {
-    while (writer.demand?.isBehind) await this.#pause(pollMs, call);
+    while (writer.changes.demand?.isBehind) await this.#pause(pollMs, call);
   }
 
   async #pause(ms: number, { signal }: Call): Promise<void> {

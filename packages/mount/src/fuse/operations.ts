@@ -148,7 +148,7 @@ export function operationsOf(
     open: async (request, caller) => opened(await files.open(inodeOf(request), openModeOf(request.u32(0)), caller)),
     read(request, caller) {
       if (request.u32(16) > readBytesMax) throw new SystemError("EINVAL");
-      return openFiles.of(request).inode.read(request.u64(8), request.u32(16), caller);
+      return openFiles.of(request).inode.reader.read(request.u64(8), request.u32(16), caller);
     },
     async write(request, caller) {
       const file = openFiles.of(request);

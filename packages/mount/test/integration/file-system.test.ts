@@ -251,7 +251,7 @@ describe("two mounts of one folder", () => {
       await a.write(log, undefined, "+");
       await a.rename("f", "g");
       await a.write(log, undefined, "!");
-      expect([String(await a.read(editor)), editor.inode.isBehind]).toEqual(["one+!", false]);
+      expect([String(await a.read(editor)), editor.inode.appends.isBehind]).toEqual(["one+!", false]);
     });
 
     test("follows those appends, even after a chmod, but not a later write of another machine", async () => {
@@ -838,7 +838,7 @@ describe("one mount", () => {
     const file = await a.open("f", "w");
     for (let at = 0; at < content.length; at += MiB) {
       await a.write(file, at, content.subarray(at, at + MiB));
-      expect(file.inode.scratchBytes).toBeLessThan(5 * MiB);
+      expect(file.inode.changes.scratchBytes).toBeLessThan(5 * MiB);
     }
     await a.close(file);
     expect((await b.readFile("f")).equals(content)).toBe(true);

@@ -75,7 +75,7 @@ export class Machine {
   }
 
   async read({ inode }, offset = 0, length = 2 ** 30) {
-    return Buffer.from(await inode.read(offset, length, caller));
+    return Buffer.from(await inode.reader.read(offset, length, caller));
   }
 
   async close(file) {
