@@ -59,11 +59,13 @@ export async function awaitServers(
     // A DataNode without a certificate checks no keys.
     const nodes = state.members
       .filter(({ certificateId, role }) => certificateId !== "" && role !== "lost")
-      .flatMap(({ id }) => ((state.keysRevisionOf(id) ?? 0) < keys ? id : []));
+      .flatMap(({ id }) => ((state.observations.keysRevisionOf(id) ?? 0) < keys ? id : []));
     const gateways = gatewayList.unstopped.filter(
       ({ address, caller, isSilent }) => isSilent || !hasKeys(caller) || !hasView(address),
     );
-    const slowNodes = nodes.filter((id) => state.healthOf(id) === "up" && state.keysRevisionOf(id) !== undefined);
+    const slowNodes = nodes.filter(
+      (id) => state.healthOf(id) === "up" && state.observations.keysRevisionOf(id) !== undefined,
+    );
     const slowGateways = gateways.filter(({ isSilent }) => !isSilent).map(({ address }) => address);
     if (slowNodes.length + slowGateways.length === 0 || waitedMs >= waitMsMax || signal?.aborted)
       return { nodes, gateways: gateways.map(({ address }) => address).sort(), slowNodes, slowGateways };

@@ -131,7 +131,7 @@ export class Deletion {
     for (;;) {
       const behind = this.#membersNotLost()
         .map(({ id }) => id)
-        .filter((id) => state.confirmedRevisionOf(id) < revision);
+        .filter((id) => state.observations.confirmedRevisionOf(id) < revision);
       const awaited = behind.filter((id) => state.healthOf(id) !== "down");
       if (awaited.length === 0) return behind;
       if (signal.aborted) throw this.#refusal(bucket, awaited, "the deletion was not confirmed in time");

@@ -226,7 +226,8 @@ export async function awaitDataNodes(bucket: string, { state, clock, timeoutMs }
   const { revision } = state;
   const laggingMembers = () =>
     state.members.filter(
-      ({ id, role }) => role !== "lost" && state.healthOf(id) !== "down" && state.confirmedRevisionOf(id) < revision,
+      ({ id, role }) =>
+        role !== "lost" && state.healthOf(id) !== "down" && state.observations.confirmedRevisionOf(id) < revision,
     );
   using deadline = new CancelScope().abortAfter(clock, timeoutMs);
   while (laggingMembers().length > 0 && !deadline.aborted) await state.heartbeatReceived.next(deadline);

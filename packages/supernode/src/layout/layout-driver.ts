@@ -273,7 +273,7 @@ export class LayoutDriver {
       healthOf: (id) => state.healthOf(id),
       roleOf: (id) => state.member(id)?.role,
       nameOf: (id) => state.nameOf(id),
-      hasSynced: (id, partition, number) => state.hasSynced(id, partition, number),
+      hasSynced: (id, partition, number) => state.observations.hasSynced(id, partition, number),
       hasLearned: (id, number) => state.hasLearned(id, number),
       freeBytes: (id) => state.loadOf(id)?.diskFreeBytes,
       partitionBytes: bytesPerPartition({ layout, loadOf: (id) => state.loadOf(id) }),

@@ -216,7 +216,7 @@ export class Heartbeats {
     this.#lastBeatAtMs.set(node, clock.nowMs());
     this.#presumedUp.delete(node);
     if (beat.agreedTimeMs !== undefined) clock.report(beat.agreedTimeMs);
-    state.setBeat(node, beat);
+    state.observations.setBeat(node, beat);
     history.addHeartbeat(node, beat);
     // The silence of a node that rests counts from the end of its rest.
     const restMs = Math.min(beat.restMs ?? 0, restTickMs);
@@ -258,7 +258,7 @@ export class Heartbeats {
       this.#healthEvents.changed(node, to, fault);
       if (state.healthOf(node) === to) continue;
       log.info("node.health", { node, from, to, ...(fault !== undefined && { fault }) });
-      state.setHealth(node, to, clock.wallMs(), fault);
+      state.observations.setHealth(node, to, clock.wallMs(), fault);
     }
   }
 }

@@ -80,19 +80,19 @@ export class SilentNodes {
   async #askForWait(node: NodeId): Promise<NodeWait | undefined> {
     const { awaited, waitEndsInMs } = (await this.#ask(node, MaintenanceServiceService.describeProcess)) ?? {};
     const wait = awaited === undefined ? undefined : { awaited, endsInMs: waitEndsInMs };
-    this.#options.state.setWait(node, wait);
+    this.#options.state.observations.setWait(node, wait);
     return wait;
   }
 
   /** A fault says that a node runs but does not work. One that has stopped while no SuperNode led could tell nobody. */
   async #checkFault({ id, address }: Member): Promise<void> {
     const { state, heartbeats, probePort } = this.#options;
-    if (!probePort || state.faultOf(id) === undefined) return;
+    if (!probePort || state.observations.faultOf(id) === undefined) return;
     const link = await probePort(address);
     // Its machine may have been shut down since.
     const isOff =
       (link === "timed_out" || link === "no_route" || link === "unknown_name") && !heartbeats.hasHeardFrom(id);
-    if (link === "refused" || isOff) state.clearFault(id);
+    if (link === "refused" || isOff) state.observations.clearFault(id);
   }
 
   #ask<Response>(node: NodeId, method: Method<object, Response>): Promise<Response | undefined> {

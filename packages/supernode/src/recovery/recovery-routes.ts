@@ -122,7 +122,7 @@ function planFor(lostNodes: readonly number[], { state, layoutChanges }: Recover
       ...layoutChanges.view(),
       quorums: state.firstQuorums,
       lastResortWithout,
-      waitOf: (id) => state.waitOf(id),
+      waitOf: (id) => state.observations.waitOf(id),
       hasLearned: (id, layout) => state.hasLearned(id, layout),
     },
     lostNodes.map(nodeId),

@@ -102,7 +102,9 @@ export class Roles {
     const { revision } = state;
     await awaitDataNodes(name, this.#options);
     // A node that is down for us may still serve clients.
-    const unaware = state.members.find(({ id, role }) => role !== "lost" && state.confirmedRevisionOf(id) < revision);
+    const unaware = state.members.find(
+      ({ id, role }) => role !== "lost" && state.observations.confirmedRevisionOf(id) < revision,
+    );
     if (unaware) {
       throw refused(
         `bucket ${name} is demoted, but ${state.nameOf(unaware.id)} is down and may still take writes; repeat this when it is back, or promote either site with --force`,

@@ -261,7 +261,9 @@ export class Snapshots {
   #connected(nodes: readonly NodeId[]): readonly NodeId[] {
     const { state } = this.#options;
     const cuts = nodes.map(
-      (from) => nodes.filter((to) => state.isCut({ from, to }) || state.isCut({ from: to, to: from })).length,
+      (from) =>
+        nodes.filter((to) => state.observations.isCut({ from, to }) || state.observations.isCut({ from: to, to: from }))
+          .length,
     );
     const most = Math.max(0, ...cuts);
     return most === 0 ? nodes : this.#connected(nodes.toSpliced(cuts.lastIndexOf(most), 1));

@@ -59,7 +59,7 @@ describe("control store", () => {
     await state.apply({ members: [member] });
     losesCommits = true;
     void state.apply({ changes: [change] });
-    state.setHealth(member.id, "up", 1);
+    state.observations.setHealth(member.id, "up", 1);
 
     const next = new ClusterState({ store: await open(disk), wallMs: 2 });
     expect(next.revision).toBeGreaterThan(state.revision);

@@ -16,7 +16,7 @@ export const mutants = byStory({
     ["the default is never refused", "supernode/src/buckets/store.ts", "[before, defaultStore]", "[before]"],
   ],
   "a reseed restores the default": [
-    ["it is part of the view", "supernode/src/cluster/cluster-state.ts", "defaultStore: this.#defaultStore,", ""],
+    ["it is part of the view", "supernode/src/cluster/cluster-state.ts", "defaultStore: this.defaultStore,", ""],
     ["a reseed takes it from the view", "supernode/src/reseed/seed.ts", "newest.defaultStore ?? ", ""],
   ],
 });
