@@ -91,7 +91,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const ports = { clock, random, log };
   const onFatal = once(options.onFatal);
   // The parts depend on each other, so these callbacks refer to parts that are created further down.
-  const isFull = () => chunks.isFull;
+  const isFull = () => chunks.room.isFull;
   const isBusy = () => serve.loadMeter.isBusy;
   const wasBusy = () => serve.loadMeter.wasBusy;
   const sync = () => maintain.syncStatus;
@@ -181,7 +181,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     countsOf: (buckets, weights) => digests.countsOf(buckets, weights),
     changedBuckets,
     isFull,
-    isReserveSpent: () => chunks.isReserveSpent,
+    isReserveSpent: () => chunks.room.isReserveSpent,
     isBacklogged: () => options.disk.isBacklogged === true,
     isSealed: (value): boolean => content.keyFence.isSealed(value),
     manifestAgeMaxMs: config.uploadLeaseMs / 2,
@@ -372,7 +372,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       load: () => {
         const sample = serve.loadMeter.sample();
         const volumes = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
-        const load = withReserveUsed(volumes, { fullBelow: config.fullBelow, copiesBytes: chunks.copiesBytes });
+        const load = withReserveUsed(volumes, { fullBelow: config.fullBelow, copiesBytes: chunks.room.copiesBytes });
         return {
           ...load,
           auditHandover: handover?.status ?? { isOwed: false, obstacle: "" },

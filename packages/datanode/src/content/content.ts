@@ -59,7 +59,7 @@ export function createContent(options: ContentOptions) {
   const versions = new VersionedChanges({
     keyFence,
     checkRoomToRestore: (file) => {
-      if (chunks.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw chunks.fullError;
+      if (chunks.room.isReserveSpent && !coordinator.hasRoomWithout(isLocal, file)) throw chunks.room.fullError;
     },
     coordinator,
     epochs,

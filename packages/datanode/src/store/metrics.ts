@@ -54,17 +54,17 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
   metrics.gauge({
     name: "quorumfs_datanode_volume_free_bytes",
     help: "Bytes free on the volume of the data directory, less those that are reserved for copied files.",
-    read: one(({ dataVolume, chunks }) => Math.max(0, dataVolume.space().freeBytes - chunks.copiesBytes)),
+    read: one(({ dataVolume, chunks }) => Math.max(0, dataVolume.space().freeBytes - chunks.room.copiesBytes)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_reserved_for_copies_bytes",
     help: "Bytes that this node keeps free, so that each copied file could have bytes of its own.",
-    read: one(({ chunks }) => chunks.sharedBytes),
+    read: one(({ chunks }) => chunks.room.sharedBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_overbooked_bytes",
     help: "Bytes to free before this node takes new content, if its copied files would not fit at their full size.",
-    read: one(({ chunks }) => chunks.overbookedBytes),
+    read: one(({ chunks }) => chunks.room.overbookedBytes),
   });
   metrics.gauge({
     name: "quorumfs_datanode_volume_size_bytes",
@@ -94,13 +94,13 @@ export function storeMetrics(metrics: Metrics, sources: () => StoreSources | und
   metrics.gauge({
     name: "quorumfs_datanode_full",
     help: "1 while this node has too little free space to accept new content.",
-    read: one(({ chunks }) => (chunks.isFull ? 1 : 0)),
+    read: one(({ chunks }) => (chunks.room.isFull ? 1 : 0)),
   });
   metrics.gauge({
     name: "quorumfs_datanode_full_refusals_total",
     type: "counter",
     help: "Chunks that this node refused because it was full, even if only for a moment.",
-    read: one(({ chunks }) => chunks.fullRefusals),
+    read: one(({ chunks }) => chunks.room.refusals),
   });
   metrics.histogram({
     name: "quorumfs_datanode_commit_seconds",

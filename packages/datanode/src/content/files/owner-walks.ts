@@ -32,7 +32,7 @@ const operationTimeoutMs = 10_000;
 const ownersPerCommit = 1024;
 
 export interface OwnerWalksOptions {
-  readonly chunks: Pick<ChunkStore, "keep" | "release" | "lapsedUploads" | "leasedUploads" | "knowsChosenVersion">;
+  readonly chunks: Pick<ChunkStore, "keep" | "release" | "owners">;
   readonly owedFiles: Pick<OwedFiles, "owe">;
   /** Finds the chunks that a file needs now: `read` by a quorum read, `settle` by an identity round. */
   readonly neededChunks: Pick<NeededChunks, "read" | "settle">;
@@ -103,7 +103,7 @@ export class OwnerWalks {
   async checkLeased(): Promise<void> {
     const { chunks, owedFiles } = this.#options;
     const owners: FileOwner[] = [];
-    for await (const { owner } of chunks.leasedUploads()) {
+    for await (const { owner } of chunks.owners.leasedUploads()) {
       if (owners.push(owner) === ownersPerCommit) await owedFiles.owe(owners.splice(0), "check");
     }
     await owedFiles.owe(owners, "check");
@@ -189,14 +189,14 @@ export class OwnerWalks {
   /** If a deleted file's tombstone was collected, writes a new one. A file that never existed is left alone. */
   async #renewTombstone(file: FileRequest, signal: AbortSignal): Promise<FileChunks | undefined> {
     const { chunks, neededChunks } = this.#options;
-    if (!chunks.knowsChosenVersion({ bucket: file.bucket.id, path: file.path })) return undefined;
+    if (!chunks.owners.knowsChosenVersion({ bucket: file.bucket.id, path: file.path })) return undefined;
     return neededChunks.settle({ ...file, orTombstone: true }, signal);
   }
 
   /** Yields each file once, even if several of its uploads have lapsed. */
   async *#lapsedOwners(): AsyncGenerator<FileOwner> {
     let previousOwner: FileOwner | undefined;
-    for await (const { owner } of this.#options.chunks.lapsedUploads()) {
+    for await (const { owner } of this.#options.chunks.owners.lapsedUploads()) {
       if (previousOwner?.bucket === owner.bucket && previousOwner.path === owner.path) continue;
       previousOwner = owner;
       yield owner;

@@ -325,7 +325,9 @@ export function applyNotices(
   { chunks, owedFiles }: Pick<PiecePeersOptions, "chunks" | "owedFiles">,
 ): Promise<void> {
   return chunks.keepAll(notices).then((overtaken) => {
-    const toCheck = notices.filter(({ check, owner }) => check && chunks.knowsOwner(owner)).map(({ owner }) => owner);
+    const toCheck = notices
+      .filter(({ check, owner }) => check && chunks.owners.knowsOwner(owner))
+      .map(({ owner }) => owner);
     toCheck.push(...overtaken);
     return toCheck.length > 0 ? owedFiles.owe(toCheck, "check", { isRoutine: true }) : undefined;
   });

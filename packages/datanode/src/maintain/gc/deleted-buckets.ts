@@ -18,7 +18,7 @@ export interface DeletedBucketsOptions {
   readonly log: Log;
   readonly jobs: Jobs;
   readonly buckets: ReplicaBuckets;
-  readonly chunks: Pick<ChunkStore, "ownersIn" | "release">;
+  readonly chunks: Pick<ChunkStore, "owners" | "release">;
 }
 
 /** Removing rows takes room before it frees any, and the last of it belongs to the deletes of clients. */
@@ -47,7 +47,7 @@ export function dropDeletedBuckets({ buckets, chunks, store, disk, jobs, clock, 
       job.count({ items: 1 });
       if (rows > 0) log.info("deleted-buckets.rows-removed", { bucket, rows });
     }
-    for (const owner of chunks.ownersIn((id) => !view.buckets.has(id) && view.isDeleted(id))) {
+    for (const owner of chunks.owners.ownersIn((id) => !view.buckets.has(id) && view.isDeleted(id))) {
       await chunks.release(owner);
       if (signal.aborted) return false;
     }

@@ -43,7 +43,7 @@ const watchedUploadsMax = 65_536;
 const readTimeoutMs = 10_000;
 
 export interface EndedUploadsOptions {
-  readonly chunks: Pick<ChunkStore, "abortUpload" | "endShortLease" | "leasedUploads" | "onAbortDeferred" | "release">;
+  readonly chunks: Pick<ChunkStore, "abortUpload" | "endShortLease" | "owners" | "onAbortDeferred" | "release">;
   readonly ownerWalks: Pick<OwnerWalks, "settle">;
   readonly history: Pick<VersionHistory, "read">;
   readonly replica: Pick<LocalReplica, "earlierMarks">;
@@ -95,7 +95,7 @@ export class EndedUploads {
   /** @returns whether there was nothing to do. Only the next pass shows whether the chunks are retired. */
   async #finishAborts(signal: AbortSignal): Promise<boolean> {
     const aborted: AbortedUpload[] = [];
-    for await (const { owner, upload, abortId, isRetired } of this.#options.chunks.leasedUploads()) {
+    for await (const { owner, upload, abortId, isRetired } of this.#options.chunks.owners.leasedUploads()) {
       if (abortId === undefined || isRetired) continue;
       if (aborted.length === abortsPerQuestion) await this.#retireUnlessRunning(aborted.splice(0), signal);
       aborted.push({ kind: "aborted", owner, upload, abortId });
@@ -140,7 +140,7 @@ export class EndedUploads {
   async #searchMarks(signal: AbortSignal): Promise<void> {
     const { chunks, jobs } = this.#options;
     const watched = new Map<string, WatchedUpload>();
-    for await (const leased of chunks.leasedUploads()) {
+    for await (const leased of chunks.owners.leasedUploads()) {
       if (signal.aborted || watched.size === watchedUploadsMax) break;
       if (leased.isRetired) continue;
       const name = uploadName(leased.upload);

@@ -61,7 +61,7 @@ export class PieceDelivery {
       // A piece that exists but is not kept needs only the KEEP.
       const places = finding.step.send.filter((place) => !includesPiece(finding.reported, place));
       if (places.length === 0) return;
-      const isUrgent = finding.step.spare !== undefined || chunks.isLowOnSpace;
+      const isUrgent = finding.step.spare !== undefined || chunks.room.isLowOnSpace;
       await this.send(finding, places, isUrgent ? "chunks" : "coding", signal);
       this.doneBytes += finding.content?.size ?? 0;
     });

@@ -104,7 +104,7 @@ export class PieceFetch {
     if (source?.shard && source.kept) return { failure: `${view.nameOf(source.node)} has yet to hand over a shard` };
     try {
       // The disk may be full of the very chunks that it is asked for.
-      if (chunks.lacksRoomFor((content?.size ?? chunkBytesMax) / (lack.shard?.data ?? 1)))
+      if (chunks.room.lacksRoomFor((content?.size ?? chunkBytesMax) / (lack.shard?.data ?? 1)))
         return content && (await chunks.adopt(key, content)) ? "done" : { failure: lacksRoomText };
       const known = reported.toSorted((a, b) => Number(b.kept) - Number(a.kept));
       await this.#withMemory(content?.size, () =>

@@ -151,7 +151,7 @@ export class Reconciler {
     const untilMs = {
       new: nowMs - arrivalMs + 1,
       stuck: Math.max(retryBeforeMs, nowMs - Math.max(stuckMsMin, owed.count("stuck") * stuckMsPerChunk)),
-      young: chunks.isLowOnSpace ? Infinity : nowMs,
+      young: chunks.room.isLowOnSpace ? Infinity : nowMs,
       lost: Math.max(retryBeforeMs, nowMs - lostRetryMs),
     }[lane];
     const tasks = await owed.first(lane, findChunksMax, { untilMs });

@@ -127,7 +127,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   const kept = local.filter(({ isKept }) => isKept);
   // A chunk that was kept while the clock was far ahead must not wait for that time.
   const ageMs = Math.abs(clock.wallMs() - (kept[0]?.keptAtMs ?? 0));
-  const isUrged = task.debt.causes.has("requested") || chunks.isLowOnSpace;
+  const isUrged = task.debt.causes.has("requested") || chunks.room.isLowOnSpace;
   const untilCodableMs = isUrged ? 0 : Math.max(0, (bucket?.store?.afterMs ?? 0) - ageMs);
   const hasAnswered = (node: NodeId) => typeof answers.get(node) === "number";
   const isInStep = (node: NodeId) => answers.get(node) === view.revision;

@@ -91,7 +91,7 @@ export class LossReport {
     if (!store.view.isAtRisk(bucket, path)) return undefined;
     // The counter of the newest chosen version that this node has heard of. Look it up before the read: if the read
     // then finds an older version or none, that version has been lost.
-    const knownCounter = chunks.knownVersionCounter(owner);
+    const knownCounter = chunks.owners.knownVersionCounter(owner);
     const read = (deadlineMs: number) => history.read({ bucket, path, deadlineMs }, { withContent: false, signal });
     const value = (await withRetries(clock, signal, read))?.value;
     if (value && revisionOf(value) >= knownCounter) return undefined;

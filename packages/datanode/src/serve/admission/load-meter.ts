@@ -21,7 +21,7 @@ export interface LoadMeterOptions {
   /** The chunks that clients have read and written. */
   readonly transfers: Pick<TrafficCounts, "bytesRead" | "bytesWritten">;
   readonly replica: LocalReplica;
-  readonly chunks: Pick<ChunkStore, "usage" | "isFull" | "overbookedBytes">;
+  readonly chunks: Pick<ChunkStore, "usage" | "room">;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly probe: Probe;
@@ -129,8 +129,8 @@ export class LoadMeter {
       chunkBytes: usage.bytes,
       reclaimableBytes: usage.reclaimableBytes,
       uploadingBytes: usage.uploadingBytes,
-      full: chunks.isFull,
-      overbookedBytes: chunks.overbookedBytes || undefined,
+      full: chunks.room.isFull,
+      overbookedBytes: chunks.room.overbookedBytes || undefined,
       damage: damage(),
       sync: sync(),
       coding: this.#options.coding?.(),

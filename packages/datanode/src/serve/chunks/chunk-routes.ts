@@ -375,7 +375,7 @@ class ChunkService {
     const { chunks, owedFiles, withdraw } = this.#options;
     const result = await chunks.abortUpload(file, uploadFromWire(upload), withdraw);
     // A part that has arrived after the completion has no lease, and no KEEP will follow it.
-    if (chunks.isUploadKept(file, upload)) await owedFiles.owe([file], "check", { isRoutine: true });
+    if (chunks.owners.isUploadKept(file, upload)) await owedFiles.owe([file], "check", { isRoutine: true });
     return result;
   }
 

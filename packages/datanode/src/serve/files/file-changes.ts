@@ -95,7 +95,7 @@ export class FileChanges {
       return largePuts.refuseUnlessApplied(request, leadingSlashError(bucket.name), finish);
     }
     // A large file's own chunks may have filled the disk.
-    if (manifest ? chunks.isReserveSpent : chunks.isFull) return this.#refuseForSpace(request, finish);
+    if (manifest ? chunks.room.isReserveSpent : chunks.room.isFull) return this.#refuseForSpace(request, finish);
     const { quotaBytes } = bucket;
     if (quotaBytes === undefined) return this.#put(request, intent, finish);
     const { isDryRun: dryRun = false, announcedBytes = intent.size } = request;
@@ -125,9 +125,9 @@ export class FileChanges {
   /** Only a node that is full itself makes the refusal final, since what it knows of the others is seconds old. */
   #refuseForSpace(request: ChangeRequest, done: Done<ChangeResult>): CancelOperation {
     const { chunks, coordinator, largePuts, self } = this.#options;
-    const isFinal = !chunks.expectsSpace && !coordinator.hasRoomWithout((node) => node === self(), request);
-    if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, chunks.fullError, done);
-    return failWith(isFinal ? chunks.fullError : nearlyFull(self()), done);
+    const isFinal = !chunks.room.expectsSpace && !coordinator.hasRoomWithout((node) => node === self(), request);
+    if (isFinal && request.mayHaveRun) return largePuts.refuseUnlessApplied(request, chunks.room.fullError, done);
+    return failWith(isFinal ? chunks.room.fullError : nearlyFull(self()), done);
   }
 
   #sendKeepNotices(request: ChangeRequest, result: ChangeResult, oldManifest: StoredManifest): void {
@@ -204,7 +204,7 @@ export interface FileChangesOptions {
   readonly notices: KeepNotices;
   readonly ownerWalks: Pick<OwnerWalks, "announce">;
   readonly replica: Pick<LocalReplica, "manifestOf">;
-  readonly chunks: Pick<ChunkStore, "isFull" | "isReserveSpent" | "expectsSpace" | "fullError">;
+  readonly chunks: Pick<ChunkStore, "room">;
   readonly coordinator: Pick<Coordinator, "hasRoomWithout">;
   /** The number of this node. */
   readonly self: () => number;

@@ -113,6 +113,7 @@ export class DiskSpace {
     this.#options = options;
   }
 
+  /** Whether new content is refused. Cheap enough to call for every operation. */
   get isFull(): boolean {
     this.#sample();
     if (this.#fitsChunk(this.#reusableBytes)) return false;
@@ -120,6 +121,11 @@ export class DiskSpace {
     if (this.#spareBytes < -this.#halfReserveBytes) return true;
     const { bytes, inodes } = this.#options.reaper().freeable;
     return !this.#fitsChunk(this.#reusableBytes + bytes, inodes);
+  }
+
+  /** How much more this node's chunks would take if none shared its bytes. */
+  get sharedBytes(): number {
+    return this.#options.sharedBytes();
   }
 
   /** The free bytes of the volume that are reserved for copies. */
@@ -144,8 +150,9 @@ export class DiskSpace {
     );
   }
 
-  /** Whether the store's volume is down to the last room, which is left to deletes. */
+  /** Whether the store's volume is down to the last room, which is left to deletes. Manifests are refused then. */
   get isReserveSpent(): boolean {
+    if (!this.isFull) return false;
     const { freeBytes, totalBytes } = this.#options.disk.space();
     return freeBytes < Math.min(workingBytesMax, (totalBytes * this.#options.fullBelow) / 2);
   }
@@ -174,13 +181,14 @@ export class DiskSpace {
     return this.isFull || this.#spareBytes < this.#totalBytes / 10;
   }
 
+  /** Chunks that were refused because the disk was full, since the start. */
   get refusals(): number {
     return this.#refusals;
   }
 
   /** @throws QuorumError `resource_exhausted` if a chunk has no room, and none is about to be freed */
   check(demand: Demand): void {
-    if (this.hasRoom(demand) || this.expectsSpace) return;
+    if (this.#hasRoom(demand) || this.expectsSpace) return;
     this.#refusals += 1;
     if (demand.purpose !== "new" && demand.purpose !== "link") throw storageFullError(lacksRoomText);
     if (this.isFull) throw this.fullError;
@@ -189,7 +197,12 @@ export class DiskSpace {
     );
   }
 
-  hasRoom({ purpose, bytes }: Demand): boolean {
+  /** Whether content of this size, which the cluster has accepted, is refused. */
+  lacksRoomFor(bytes: number): boolean {
+    return this.isFull && !this.#hasRoom({ purpose: "owed", bytes });
+  }
+
+  #hasRoom({ purpose, bytes }: Demand): boolean {
     this.#sample();
     switch (purpose) {
       case "new":
@@ -241,7 +254,7 @@ export class DiskSpace {
 
   /** @returns a function to call when the data is written or abandoned; undefined if there is no room now */
   tryReserve(demand: Demand): (() => void) | undefined {
-    if (!this.hasRoom(demand)) return undefined;
+    if (!this.#hasRoom(demand)) return undefined;
     const bytes = demand.bytes * (demand.purpose === "link" ? this.#options.nodesOnVolume : 1);
     this.#reservedBytes += bytes;
     this.#reservedInodes += 1;

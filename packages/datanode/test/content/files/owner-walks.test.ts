@@ -49,8 +49,10 @@ class Subject {
           return [];
         },
         release: async ({ path }) => void this.released.push(path),
-        knowsChosenVersion: () => this.knowsChosenVersion,
-        lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
+        owners: {
+          knowsChosenVersion: () => this.knowsChosenVersion,
+          lapsedUploads: () => stream(this.lapsed.map((file) => ({ owner: file }))),
+        },
       },
       owedFiles: { owe: async ([{ path }], reason) => void this.owed.push(`${reason} ${path}`) },
       neededChunks: {

@@ -67,7 +67,7 @@ class Subject {
         },
       },
       store: { view: clusterOf(3).view },
-      chunks: this,
+      chunks: { room: this },
       pace: Object.assign(new Jobs({ clock, log: silentLog }).get("catch-up"), { limit: () => rates }),
       clock,
       log: silentLog,

@@ -15,7 +15,7 @@ function subject() {
   const disk = new MemoryDisk();
   const process = { eventLoopDelayMs: 1, cpuFraction: 0.25, residentBytes: 5 };
   const { replica } = openReplica(disk);
-  const store = { usage: () => usage, isFull: true };
+  const store = { usage: () => usage, room: { isFull: true } };
   const ports = { disk, clock, probe: { sample: () => ({ ...process }) } };
   const counts = { damage: () => damage, sync: () => sync };
   const transfers = { bytesRead: 0, bytesWritten: 0 };

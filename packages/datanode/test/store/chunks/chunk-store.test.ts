@@ -275,7 +275,7 @@ describe("scans", () => {
     await node.put(keyOf(1, 0), bytesOf(1, 1000));
     const lapsed = async () => {
       const found = [];
-      for await (const upload of node.store.lapsedUploads()) found.push(upload.owner);
+      for await (const upload of node.store.owners.lapsedUploads()) found.push(upload.owner);
       return found;
     };
     await node.clock.advance(leaseMs - 2000);

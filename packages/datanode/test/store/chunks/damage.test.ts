@@ -225,7 +225,7 @@ describe("damaged rows", () => {
     flipRow(node, "chunk-leases", uploadKeyBytes(owner, uploadId(1)), 5);
     // The unreadable lease counts as lapsed, but nothing is deleted early.
     const lapsed = [];
-    for await (const upload of node.store.lapsedUploads()) lapsed.push(upload.owner);
+    for await (const upload of node.store.owners.lapsedUploads()) lapsed.push(upload.owner);
     expect(lapsed).toEqual([owner]);
     await node.store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [], { afterIdentityRound: true });
     expect(await node.isHere(key)).toBe(true);
@@ -273,13 +273,14 @@ describe("damaged rows", () => {
     await node.store.keep(owner, { counter: 6, node: 1, incarnation: 1 }, []);
     expect(await node.isHere(key)).toBe(true);
     const doubtful = [];
-    for await (const upload of node.store.lapsedUploads()) doubtful.push(upload.owner);
+    for await (const upload of node.store.owners.lapsedUploads()) doubtful.push(upload.owner);
     expect(doubtful).toEqual([owner]);
     await node.store.keep(owner, { counter: 6, node: 1, incarnation: 1 }, [range(2, 0, 1)], {
       afterIdentityRound: true,
     });
     expect(node.store.usage()).toMatchObject({ chunks: 2, reclaimableBytes: size });
-    for await (const upload of node.store.lapsedUploads()) throw new Error(`still in doubt: ${upload.owner.path}`);
+    for await (const upload of node.store.owners.lapsedUploads())
+      throw new Error(`still in doubt: ${upload.owner.path}`);
   });
 
   test("a chunk file is kept if its file-to-chunk row is damaged or lost", async () => {

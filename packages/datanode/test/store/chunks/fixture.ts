@@ -3,7 +3,8 @@ import { crc32c } from "@quorumfs/platform";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { type ChunkKey, chunkKeyOf, type FileOwner } from "../../../src/store/chunks/chunk-key.js";
 import type { ChunkContent, StoredPiece } from "../../../src/store/chunks/chunk.js";
-import { ChunkStore, type ChunkStoreOptions } from "../../../src/store/chunks/chunk-store.js";
+import type { ChunkStoreOptions } from "../../../src/store/chunks/chunk-parts.js";
+import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
 
 const leaseMs = 24 * 3_600_000;

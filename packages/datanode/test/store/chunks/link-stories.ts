@@ -68,7 +68,7 @@ class Bed {
 
   /** @param names how many names have no bytes of their own */
   assertShared(names: number): void {
-    assert.equal(this.node.store.sharedBytes, names * bytes.length, "the space is wrong");
+    assert.equal(this.node.store.room.sharedBytes, names * bytes.length, "the space is wrong");
   }
 
   async assertWhole(...keys): Promise<void> {

@@ -26,7 +26,7 @@ test("opening commits nothing, so that a restored store does not look newer", as
 
 test("a full disk adopts the chunk that another node sends, and an abort leaves it", async () => {
   const place = await loseRecords({ fullBelow: 1 });
-  expect(node.store.isFull).toBe(true);
+  expect(node.store.room.isFull).toBe(true);
   expect(await node.put(key, bytes)).toBe("held");
   await node.store.abortUpload(owner, key.upload);
   expect(node.files.places).toEqual([place]);

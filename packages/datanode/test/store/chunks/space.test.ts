@@ -43,13 +43,13 @@ describe("a nearly full disk", () => {
     };
     await expect(refused()).rejects.toMatchObject({ code: "resource_exhausted" });
     // The next chunk might be 4 MiB, and `isFull` must agree with the refusal.
-    expect([index, node.store.isFull, node.store.fullRefusals]).toEqual([11, true, 1]);
+    expect([index, node.store.room.isFull, node.store.room.refusals]).toEqual([11, true, 1]);
     expect(node.files.space().freeBytes).toBeGreaterThan(0.05 * 10 * mib);
     expect((await node.bytes(keyOf(1, 3))).equals(zeros(mib / 2))).toBe(true);
     await node.store.keep(owner, version(1), [range(1, 0, 11)]);
     await node.store.keep(owner, version(2), []);
     await node.clock.advance(2000);
-    expect(node.store.isFull).toBe(false);
+    expect(node.store.room.isFull).toBe(false);
     expect(await node.put(keyOf(2, 0), zeros(mib / 2))).toBe("stored");
   });
 
@@ -71,14 +71,14 @@ describe("a nearly full disk", () => {
   test("isFull reports a full disk, and clears when space is freed", async () => {
     const files = new MemoryContentFiles({ totalBytes: 10 * mib });
     const node = await start({ files });
-    expect(node.store.isFull).toBe(false);
+    expect(node.store.room.isFull).toBe(false);
     const stranger = files.create("f");
     await stranger.write(zeros(9.8 * mib));
     await node.clock.advance(200);
-    expect(node.store.isFull).toBe(true);
+    expect(node.store.room.isFull).toBe(true);
     await stranger.discard();
     await node.clock.advance(200);
-    expect(node.store.isFull).toBe(false);
+    expect(node.store.room.isFull).toBe(false);
   });
 
   test.each([
@@ -92,7 +92,7 @@ describe("a nearly full disk", () => {
     disk.space = () => ({ freeBytes, totalBytes: totalMib * mib, reusableBytes: reusableMib * mib });
     files.space = () => ({ freeBytes, totalBytes: 100 * mib });
     const node = await start({ disk, files });
-    expect(node.store.isFull).toBe(isFull);
+    expect(node.store.room.isFull).toBe(isFull);
     await expect(begin(node, 0, mib)).rejects.toMatchObject({ code: "resource_exhausted" });
   });
 

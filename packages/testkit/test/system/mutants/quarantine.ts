@@ -59,7 +59,7 @@ export const mutants: readonly Mutant[] = [
     rule: "a row without a file is no copy",
     story: "without its chunk files",
     file: "datanode/src/store/chunks/chunk-store.ts",
-    find: "store.#damage.markLost(lost)",
+    find: "damage.markLost(lost)",
     replace: "undefined",
     failure: /copies are missing/,
   },

@@ -81,7 +81,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "leases end by the agreed time",
     story: "one boot",
-    file: `${chunks}/chunk-store.ts`,
+    file: `${chunks}/chunk-owners.ts`,
     find: "expiryTimeMs(this.#options.clock)",
     replace: "this.#options.clock.wallMs()",
     secondPatch: { file: `${chunks}/retention/chunk-keeper.ts`, find: "nowMs: expiryMs", replace: "nowMs" },
