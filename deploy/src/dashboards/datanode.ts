@@ -181,6 +181,8 @@ export const datanode: Dashboard = {
           unit: "bytes",
           queries: [
             { expr: metric("volume_free_bytes") + at, legend: "node {{node}} free" },
+            { expr: metric("reserved_for_copies_bytes") + at, legend: "node {{node}} reserved for copies" },
+            { expr: metric("overbooked_bytes") + at, legend: "node {{node}} overbooked" },
             { expr: metric("volume_size_bytes") + at, legend: "node {{node}} total" },
           ],
         },
