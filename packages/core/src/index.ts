@@ -66,6 +66,7 @@ export {
   checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
+  endedKeysRecord,
   isKeyName,
   isAccessKeyOfClusterSecret,
   isOfClusterSecret,

@@ -29,7 +29,8 @@ export const apply = command({
     prune: {
       type: "boolean",
       default: false,
-      describe: "Also delete the keys, groups, policies, roles, empty buckets and settings that no file declares",
+      describe:
+        "Also delete the keys, groups, policies and roles that no file declares, and the empty buckets and settings that this one lacks",
     },
   },
   examples: [
@@ -49,8 +50,8 @@ export const apply = command({
     const cluster = { fs: await context.cluster(), options: operationOptions(context) };
     const claims = await readClaims(cluster, declaration.name);
     const note = (text: string) => context.printer.note(`quorumfs: ${text}`);
-    const { steps, ending } = await plan(declaration, { ...cluster, prune, claims, note });
-    if (!dryRun && steps.length > 0) await recordStart(cluster, declaration, { claims, ending });
+    const steps = await plan(declaration, { ...cluster, prune, claims, note });
+    if (!dryRun && steps.length > 0) await recordStart(cluster, declaration, claims);
     const rows = context.printer.rows<Outcome>({ line: (outcome) => outcomeText(outcome, dryRun) });
     try {
       for (const step of steps) {

@@ -7,21 +7,14 @@ import { yamlText } from "../output/yaml-text.js";
 import { declaredBucket, type DeclaredBucket, planBucket, untouchedBucket } from "./buckets.js";
 import { parseJsonText, planGroup, planPolicy } from "./documents.js";
 import { planEndings, type Planning, requireLists, requireUnused, withSharedItems } from "./endings.js";
-import { type Grant, sharesOf } from "./file-record.js";
+import { sharesOf } from "./file-record.js";
 import { declaredKey, isInternalKey, planAnonymousRules, planKey, sitePolicies } from "./keys.js";
 import { checkReferences, type CurrentAccess, type Holder, mightOperate, withoutOtherSites } from "./references.js";
 import type { Declaration, NamedEntry, Section } from "./sections.js";
 import type { PlanContext, Step } from "./step.js";
 
-interface Plan {
-  /** In the order in which they must run. */
-  readonly steps: readonly Step[];
-  /** The keys and roles that they disable. */
-  readonly ending: readonly Grant[];
-}
-
-/** Plans how to make the cluster match. Changes nothing. */
-export async function plan(file: Declaration, planning: Planning): Promise<Plan> {
+/** Plans how to make the cluster match. Changes nothing. @returns the steps in the order in which they must run */
+export async function plan(file: Declaration, planning: Planning): Promise<Step[]> {
   const { fs, options, prune, claims } = planning;
   requireLists(file, claims);
   const hasAccess = file.policies ?? file.groups ?? file.keys ?? file.roles;
@@ -132,7 +125,7 @@ export async function plan(file: Declaration, planning: Planning): Promise<Plan>
     ...deletions("bucket", buckets, prunedBuckets, (name) => fs.buckets.delete(name, options)),
     ...deletions(target, targets, prunedTargets, (name) => fs.notificationTargets.remove(name, options)),
   );
-  return { steps, ending };
+  return steps;
 }
 
 async function currentAccess({ fs, options }: Omit<PlanContext, "prune">): Promise<CurrentAccess> {

@@ -4,7 +4,7 @@
  */
 import { anonymousName, groupsOfUser, refused } from "@quorumfs/core";
 import { type DeclaredGroup, isSameJson } from "./documents.js";
-import { type Claims, type Grant, sharesOf } from "./file-record.js";
+import { type Claims, type Grant, recordDisabled, sharesOf } from "./file-record.js";
 import { type Leftovers, mergedLists, type Shares } from "./given.js";
 import { type DeclaredKey, isKeyOfCluster, sitePolicies } from "./keys.js";
 import type { CurrentAccess, Holder } from "./references.js";
@@ -135,8 +135,12 @@ export function planEndings(file: Declaration, circumstances: Circumstances & { 
     if (!key.enabled) return key;
     if (callers.includes(name))
       throw refused(`${name} has left the file, but you are logged in with it; use another key`);
-    ending.push(...shares.own.map((given) => ({ kind, name, given })));
-    add({ action: "disable", kind, name }, () => fs.keys.disable(name, options));
+    const grants = shares.own.map((given) => ({ kind, name, given }));
+    ending.push(...grants);
+    add({ action: "disable", kind, name }, async () => {
+      await fs.keys.disable(name, options);
+      await recordDisabled(circumstances, grants);
+    });
     return { ...key, enabled: false };
   });
 

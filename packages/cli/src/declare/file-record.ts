@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { AppliedFile } from "@quorumfs/client";
+import { endedKeysRecord } from "@quorumfs/core";
 import { type Given, givenToBucket, opensBucket, type Shares } from "./given.js";
 import { isKeyOfCluster } from "./keys.js";
 import type { Declaration } from "./sections.js";
@@ -22,12 +23,12 @@ export interface Claims {
   /** What this file declared when it was last applied. */
   readonly own: readonly Grant[];
   readonly others: readonly (Grant & { readonly file: string })[];
-  /** The keys and roles that `apply` has disabled. Only these work again when they return, to whichever file. */
+  /**
+   * The keys and roles that `apply` has disabled. Only these work again when they return, to whichever file. The
+   * SuperNode drops one as soon as somebody enables, disables or revokes it.
+   */
   readonly ended: readonly Grant[];
 }
-
-/** The name of the record of {@link Claims.ended}. No file can have it. */
-const endedName = "";
 
 export function sharesOf({ own, others }: Claims, kind: string, name: string): Shares {
   const isIt = (grant: Grant) => grant.kind === kind && grant.name === name;
@@ -45,31 +46,25 @@ export async function readClaims({ fs, options }: Cluster, fileName: string | un
   );
   return {
     own: all.filter(({ file }) => file === fileName),
-    others: all.filter(({ file }) => file !== fileName && file !== endedName),
-    ended: all.filter(({ file }) => file === endedName),
+    others: all.filter(({ file }) => file !== fileName && file !== endedKeysRecord),
+    ended: all.filter(({ file }) => file === endedKeysRecord),
   };
 }
 
-/**
- * Call it before the first step: however the run ends, the next one then knows all that the file may have granted.
- *
- * @param ending the keys and roles that are about to be disabled
- */
-export async function recordStart(
-  cluster: Cluster,
-  file: Declaration,
-  { claims, ending }: { readonly claims: Claims; readonly ending: readonly Grant[] },
-): Promise<void> {
-  if (file.name === undefined) return;
-  await store(cluster, file.name, [...claims.own, ...grantsOf(file)]);
-  if (ending.length > 0) await store(cluster, endedName, [...(await readClaims(cluster, file.name)).ended, ...ending]);
+/** Call it before the first step: however the run ends, the next one then knows all that the file may have granted. */
+export async function recordStart(cluster: Cluster, file: Declaration, { own }: Claims): Promise<void> {
+  if (file.name !== undefined) await store(cluster, file.name, [...own, ...grantsOf(file)]);
+}
+
+/** Call it after the key has been disabled, so that an interrupted run never claims what a person does later. */
+export async function recordDisabled(cluster: Cluster, grants: readonly Grant[]): Promise<void> {
+  await store(cluster, endedKeysRecord, [...(await readClaims(cluster, undefined)).ended, ...grants]);
 }
 
 /** Call it after the last step. */
 export async function recordEnd(cluster: Cluster, file: Declaration): Promise<void> {
   if (file.name === undefined) return;
   const { fs, options } = cluster;
-  const { ended } = await readClaims(cluster, file.name);
   const keys = (file.keys ?? file.roles) ? await fs.keys.list(options) : undefined;
   const keyOf = ({ kind, name }: Grant) =>
     ["key", "role"].includes(kind) ? keys?.find((key) => key.name === name) : undefined;
@@ -81,8 +76,10 @@ export async function recordEnd(cluster: Cluster, file: Declaration): Promise<vo
     return { ...grant, given: { ...grant.given, createdAtMs: subject?.createdAt.getTime() } };
   };
   await store(cluster, file.name, grants.map(withTime));
+  // A SuperNode of 0.9.0 does not drop the keys that have been enabled, and none drops those that are gone.
+  const { ended } = await readClaims(cluster, file.name);
   if (keys && ended.length > 0)
-    await store(cluster, endedName, ended.filter((grant) => keyOf(grant)?.enabled === false).map(withTime));
+    await store(cluster, endedKeysRecord, ended.filter((grant) => keyOf(grant)?.enabled === false).map(withTime));
 }
 
 async function store({ fs, options }: Cluster, name: string, grants: readonly Grant[]): Promise<void> {

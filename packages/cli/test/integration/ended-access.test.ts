@@ -26,6 +26,7 @@ async function apply(name, declaration, ...flags) {
 }
 
 const key = (name, more = {}) => ({ name, allow: ["read:files"], ...more });
+const off = { enabled: false };
 const keyNamed = async (name) => (await fs.keys.list()).find((one) => one.name === name);
 const settingsOf = async (name) => (await fs.buckets.settings(name)).settings;
 const statement = (Effect, Principal, path) => ({
@@ -104,6 +105,30 @@ test("a key that returns to any file works with its old secret and its new rules
   await fs.keys.disable("mover");
   await apply("there", moved);
   expect(await keyNamed("mover")).toMatchObject({ enabled: false });
+});
+
+test.each([
+  ["disabled too", (name) => fs.keys.disable(name)],
+  ["enabled and disabled", (name) => fs.keys.enable(name).then(() => fs.keys.disable(name))],
+  ["revoked", (name) => fs.keys.revoke(name)],
+  ["deleted and replaced", (name) => fs.keys.delete(name).then(() => apply("new", { keys: [key(name, off)] }))],
+])("a key that has left its file, and that a person has then %s, stays disabled", async (what, change) => {
+  const name = what.replaceAll(" ", "-");
+  const keys = [key(name), key(`${name}-untouched`)];
+  await apply(name, { keys });
+  await apply(name, { keys: [] });
+  await change(name);
+  expect(await apply(name, { keys })).toEqual([
+    `changed key ${name}-untouched: enabled`,
+    expect.stringContaining(`${name} stays disabled`),
+  ]);
+});
+
+test("a key that a person disables after a run has failed to do so stays disabled", async () => {
+  await apply("stopped", { keys: [key("stopped")] });
+  expect(await apply("stopped", { keys: [key("past", { expires: "2001-01-01T00:00:00Z" })] })).toContain("exit 2");
+  await fs.keys.disable("stopped");
+  expect(await apply("stopped", { keys: [key("stopped")] })).toContainEqual(expect.stringMatching(/stays disabled/));
 });
 
 test("a rule ends in the form in which the cluster stores it", async () => {

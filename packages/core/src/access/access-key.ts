@@ -6,6 +6,9 @@ import { type AccessRule, everyBucket, formatAccessRule } from "./access-rule.js
 /** The key name whose rules apply to requests without a key. */
 export const anonymousName = "anonymous";
 
+/** Among the records of applied files, the name of the one with the keys that `apply` has disabled. No file can have it. */
+export const endedKeysRecord = "";
+
 /** The groups of a key, and the policies of a key or a group. Every request is compared with all of their statements. */
 export const attachedNamesMax = 100;
 /** The keys are listed in one message, which is limited to 4 MiB, and so are the documents. This is 15,000 users. */

@@ -46,6 +46,7 @@ import { roleTrustOf } from "@quorumfs/security";
 import type { Notice } from "../events/event-log.js";
 import { requireRevision } from "../revisions.js";
 import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
+import { rowsToOverruleApply } from "./applied-files.js";
 import { withDefaultPairOnLoopback } from "./default-pair.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
@@ -319,6 +320,8 @@ export class AccessKeys {
   setEnabled({ name, enabled, ifRevision }: SetAccessKeyEnabledRequest, by: string): Promise<AccessKey> {
     return this.#options.changes.run(async () => {
       const { key, secrets } = this.#getUnchanged(name, ifRevision);
+      const rows = rowsToOverruleApply(this.state, [name]);
+      if (rows.size > 0) await this.state.commit({ rows, isRevocation: !enabled });
       // Disabling a key again ends the report that a second site has disabled it.
       if (key.enabled === enabled && !this.state.histories.get(`key ${name}`)?.disabledFor)
         return withoutClientSecret(key);

@@ -6,6 +6,7 @@
 import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
+  endedKeysRecord,
   may,
   mayInCluster,
   notAllowed,
@@ -55,6 +56,18 @@ export function appliedFileRoutes({
   ];
 }
 
+/** `apply` enables a key again only while its own decision to disable that key is the last one. */
+export function rowsToOverruleApply(access: AccessState, keys: readonly string[]): Map<string, Uint8Array | undefined> {
+  const rows = new Map<string, Uint8Array | undefined>();
+  for (const [id, file] of filesIn(access)) {
+    const grants = file.grants.filter(({ name }) => !keys.includes(name));
+    if (file.name !== endedKeysRecord || !file.isNamed || grants.length === file.grants.length) continue;
+    rows.set(prefix + id, undefined);
+    if (grants.length > 0) rows.set(...rowOf({ ...file, grants }));
+  }
+  return rows;
+}
+
 /** @throws QuorumError `permission_denied`; `precondition_failed`; `resource_exhausted` */
 function rowsFor(
   { file, replaces }: SetAppliedFileRequest,
@@ -72,8 +85,10 @@ function rowsFor(
   const rows = new Map<string, Uint8Array | undefined>(replaced.map(([id]) => [prefix + id, undefined]));
   if (!file) return rows;
   // A repeated call finds its own record.
-  if (kept.some((one) => isNamesake(one) && !isDeepStrictEqual(one, file)))
+  if (kept.some((one) => isNamesake(one) && !isDeepStrictEqual(one, file))) {
+    if (file.name === endedKeysRecord) throw refused("somebody else is disabling or enabling keys; try again");
     throw refused(`another file is named ${file.name}, or another run applies this one; rename it, or try again`);
+  }
   const bytesOf = (some: readonly AppliedFile[]) =>
     some.reduce((sum, one) => sum + AppliedFile.encode(one).finish().length, 0);
   const after = [...kept, file];
@@ -85,8 +100,12 @@ function rowsFor(
       "the cluster has no room to record what this file grants; empty and apply the files that you no longer use";
     throw new QuorumError({ code: "resource_exhausted", message });
   }
+  return rows.set(...rowOf(file));
+}
+
+function rowOf(file: AppliedFile): [string, Uint8Array] {
   const row = AppliedFile.encode(file).finish();
-  return rows.set(prefix + hash("sha256", row).slice(0, 32), row);
+  return [prefix + hash("sha256", row).slice(0, 32), row];
 }
 
 /** Leaves out damaged rows. The next run of such a file records it again. */

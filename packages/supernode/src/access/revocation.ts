@@ -5,6 +5,7 @@
 import { anonymousName, isOfClusterSecret, type KeyPair } from "@quorumfs/core";
 import type { RevokeAccessKeyResponse } from "@quorumfs/proto";
 import type { AccessState, StoredKey } from "./access-state.js";
+import { rowsToOverruleApply } from "./applied-files.js";
 import { madeBy } from "./makers.js";
 import { hasOperator, mayOperate } from "./operators.js";
 import { type CertifiedNode, suspectRows } from "./suspect-nodes.js";
@@ -61,7 +62,7 @@ export function planRevocation(
 
   const namesOf = (some: readonly StoredKey[]) => some.map(({ key }) => key.name).sort();
   const endsTokens = [...keys.values()].some(({ key }) => mayOperate(state, key));
-  const rows = suspectRows(made.dataNodes, true);
+  const rows = new Map([...suspectRows(made.dataNodes, true), ...rowsToOverruleApply(state, [name, ...made.keys])]);
   if (endsTokens) rows.set(tokensRow, Buffer.from(String(wallMs)));
   return {
     keys,

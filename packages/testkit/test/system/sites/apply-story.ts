@@ -11,7 +11,7 @@ export const applyStory = story(withUsers, async (a, b) => {
   const apply = async (fields: string, prune: boolean) => {
     const text = `{name: site, policies: [], keys: [{name: app, allow: ["read:*"], ${fields}}]}`;
     const planning = { fs: b.fs, options: {}, prune, claims: { own: [], others: [], ended: [] }, note() {} };
-    const { steps } = await plan(await readDeclaration(text, { file: "-" }), planning);
+    const steps = await plan(await readDeclaration(text, { file: "-" }), planning);
     for (const step of steps) await step.run();
     assert.deepEqual([await reads(b, "app", "box"), await reads(b, "app", "private")], [true, false]);
     assert.deepEqual(steps, []);
