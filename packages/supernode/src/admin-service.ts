@@ -28,7 +28,7 @@ export interface AdminServiceOptions {
   readonly deletion: Deletion;
   readonly driver: LayoutDriver;
   readonly scheduler: SnapshotScheduler;
-  readonly keys: Pick<AccessKeys, "suspectNodes">;
+  readonly keys: Pick<AccessKeys, "issued">;
   readonly initialNodes: number;
   readonly version: string;
   readonly startedAtMs: number;
@@ -98,7 +98,7 @@ function statusFor(principal: Principal | undefined, options: AdminServiceOption
     askedToSurvive: options.askedToSurvive,
     failingSchedules: problems.size > 0 ? { problems } : undefined,
     roomBytes: roomForNewFiles(state),
-    suspectNodes: options.keys.suspectNodes().map(({ id }) => id),
+    suspectNodes: options.keys.issued.suspectNodes().map(({ id }) => id),
   };
 }
 

@@ -12,7 +12,6 @@ import { isDeepStrictEqual } from "node:util";
 import {
   anonymousName,
   type CancelSignal,
-  checkAnonymousRules,
   checkKeyName,
   checkKeyPair,
   invalidArgument,
@@ -24,36 +23,43 @@ import {
   QuorumError,
   type Random,
   refused,
-  type Semaphore,
-  storedRules,
 } from "@quorumfs/core";
-import { revisionOf } from "@quorumfs/platform";
-import {
-  type AccessKey,
-  type AccessKeyPair,
-  type AccessKeySecrets,
-  type CreateAccessKeyRequest,
-  type CreateAccessKeyResponse,
-  type GatewayRecord,
-  type RemoveAnonymousRulesRequest,
-  type RotateAccessKeyRequest,
-  type RotateAccessKeyResponse,
-  type SetAccessKeyEnabledRequest,
-  type SetAccessKeyRequest,
-  type SetAccessKeyResponse,
+import type {
+  AccessKey,
+  AccessKeySecrets,
+  CreateAccessKeyRequest,
+  CreateAccessKeyResponse,
+  GatewayRecord,
+  RemoveAnonymousRulesRequest,
+  RotateAccessKeyRequest,
+  RotateAccessKeyResponse,
+  SetAccessKeyEnabledRequest,
+  SetAccessKeyRequest,
+  SetAccessKeyResponse,
 } from "@quorumfs/proto";
-import { roleTrustOf } from "@quorumfs/security";
 import type { Notice } from "../events/event-log.js";
 import { requireRevision } from "../revisions.js";
-import { AccessState, type AccessStateOptions, type StoredKey, withoutClientSecret } from "./access-state.js";
+import { AccessState, type StoredKey, withoutClientSecret } from "./access-state.js";
 import { rowsToOverruleApply } from "./applied-files.js";
 import { withDefaultPairOnLoopback } from "./default-pair.js";
+import { Issued, type IssuedOptions } from "./issued.js";
+import {
+  checkRules,
+  expiryOf,
+  givenPair,
+  type Labels,
+  labelsOf,
+  reachOf,
+  revisionOfKey,
+  withExpiry,
+  withoutExpired,
+  withSecret,
+} from "./key-fields.js";
 import { changedIdentity, changeTo } from "./key-identity.js";
 import { KeyUse } from "./key-use.js";
-import { type Made, rowsToLink, rowsToLinkServer, rowsToLinkToken, rowsToUnlink, type Token } from "./makers.js";
+import { rowsToLink, rowsToUnlink } from "./makers.js";
 import { checkOperatorsRemain, hasOperator } from "./operators.js";
 import { planRevocation, type RevocationOutcome, type RevocationTerms, revokedUpTo } from "./revocation.js";
-import { type CertifiedNode, suspectRows, suspectsAmong } from "./suspect-nodes.js";
 
 /** Kept low, so that an old pair that is still in use gets noticed: it has the same rights as the newest. */
 const pairsMax = 5;
@@ -61,25 +67,19 @@ const roleHasNoSecret = "a role cannot be given a secret, since only its session
 const retryMs = 1000;
 const graceMsMax = 365 * 24 * 60 * 60 * 1000;
 
-type Labels = Pick<AccessKey, "label" | "description">;
-
-export interface AccessKeysOptions extends AccessStateOptions {
-  /** The lock that serializes all changes to the cluster. */
-  readonly changes: Semaphore;
+export interface AccessKeysOptions extends IssuedOptions {
   /** Whether callers log in, so that a change could lock them out. */
   readonly hasLogins: boolean;
   /** The pair that is derived from the cluster secret. */
   readonly machinesPair: KeyPair | undefined;
   /** Whether another site has copies of the keys, and could bring a deleted one back. */
   readonly isShared?: () => boolean;
-  /** The cluster's DataNodes. Default: none. */
-  readonly members?: () => readonly CertifiedNode[];
-  readonly notice: Notice;
   readonly random: Random;
 }
 
 export class AccessKeys {
   readonly state: AccessState;
+  readonly issued: Issued;
   readonly #options: AccessKeysOptions;
   readonly #usage: KeyUse;
   readonly #keys: ReadonlyMap<string, StoredKey>;
@@ -87,6 +87,7 @@ export class AccessKeys {
   constructor(options: AccessKeysOptions) {
     this.#options = options;
     this.state = new AccessState(options);
+    this.issued = new Issued(this, options);
     this.#usage = new KeyUse(options);
     this.#keys = this.state.keys;
   }
@@ -427,60 +428,6 @@ export class AccessKeys {
     });
   }
 
-  /** Call before a certificate for the key is handed out. @throws QuorumError `not_found`; `permission_denied` */
-  noteCertificate(name: string, maker: string | undefined): Promise<void> {
-    const { changes, clock } = this.#options;
-    return changes.run(async () => {
-      const rows = rowsToLink(this.state, { maker, key: this.get(name).key, wallMs: clock.wallMs() });
-      if (rows.size > 0) await this.state.commit({ rows });
-    });
-  }
-
-  /**
-   * Call before a join token is handed out. The machines' key leaves no link: it cannot be revoked, and servers must get
-   * their tokens on a full disk too.
-   *
-   * @throws QuorumError `permission_denied`
-   */
-  async noteToken(token: Token, maker: string | undefined): Promise<void> {
-    const { changes, clock } = this.#options;
-    if (maker === undefined || this.#keys.get(maker)?.secrets.has(this.machinesAccessKey ?? "")) return;
-    await changes.run(() =>
-      this.state.commit({ rows: rowsToLinkToken(this.state, { maker, token, wallMs: clock.wallMs() }) }),
-    );
-  }
-
-  /** Call before a server that has joined with this token gets its certificate. @param server a gateway's key, or `serverMade` */
-  noteServer(server: Made, token: Token): Promise<void> {
-    const { changes, clock } = this.#options;
-    return changes.run(async () => {
-      const rows = rowsToLinkServer(this.state, { token, server, wallMs: clock.wallMs() });
-      if (rows.size > 0) await this.state.commit({ rows });
-    });
-  }
-
-  /** The DataNodes that have joined through a revoked key, and that no operator has confirmed. */
-  suspectNodes(): CertifiedNode[] {
-    return suspectsAmong(this.state, this.#options.members?.() ?? []);
-  }
-
-  /** Ignores the nodes that need no confirmation. */
-  confirmNodes(ids: readonly number[], by: string): Promise<void> {
-    const { changes, notice } = this.#options;
-    return changes.run(async () => {
-      const nodes = this.suspectNodes().filter(({ id }) => ids.includes(id));
-      if (nodes.length === 0) return;
-      await this.state.commit({
-        rows: suspectRows(
-          nodes.map(({ certificateId }) => certificateId),
-          false,
-        ),
-      });
-      for (const { id } of nodes)
-        notice("node.confirmed", `node ${id} was confirmed by ${by}`, { fields: { node: id, by } });
-    });
-  }
-
   /** @returns the rules by which `anonymous` opened the bucket */
   removeAnonymousRules({ bucket, dryRun }: RemoveAnonymousRulesRequest, by: string): Promise<string[]> {
     return this.#options.changes.run(async () => {
@@ -576,76 +523,4 @@ export class AccessKeys {
     this.#options.log.info(kind, { key: name, by });
     this.#options.notice(kind, `access key ${name} ${what} by ${by}`, { fields: { key: name, by } });
   }
-}
-
-function revisionOfKey({ rules, enabled, createdAtMs, expiresAtMs, pairs, identity }: AccessKey): string {
-  return revisionOf.key({
-    ...identity,
-    allow: rules,
-    enabled,
-    createdAt: createdAtMs,
-    expiresAt: expiresAtMs,
-    pairs: pairs.map((pair) => ({ accessKey: pair.accessKey, createdAt: pair.createdAtMs })),
-    trust: identity?.trust && roleTrustOf(identity.trust),
-  });
-}
-
-function labelsOf({ label, description }: Labels): Labels {
-  // MinIO's limits.
-  if ((label?.length ?? 0) > 32 || (description?.length ?? 0) > 256) {
-    throw invalidArgument("the name of a service account can have 32 characters, and its description 256");
-  }
-  return { ...(label !== undefined && { label }), ...(description !== undefined && { description }) };
-}
-
-function reachOf({ loopbackOnly }: Pick<SetAccessKeyRequest, "loopbackOnly">): { readonly loopbackOnly?: boolean } {
-  return loopbackOnly === undefined ? {} : { loopbackOnly };
-}
-
-/** Whoever had a role's secret could make sessions in anybody's name. */
-function withSecret(key: AccessKey, secretKey: string): CreateAccessKeyResponse {
-  return { key: withoutClientSecret(key), secretKey: key.identity?.trust ? "" : secretKey };
-}
-
-/** The pair that a request supplies; undefined if it leaves both parts empty. */
-function givenPair(name: string, { accessKey, secretKey }: KeyPair): KeyPair | undefined {
-  if (accessKey === "" && secretKey === "") return undefined;
-  if (name !== anonymousName) return checkKeyPair({ accessKey, secretKey });
-  throw invalidArgument(`${anonymousName} is for requests without a key, so it cannot have one`);
-}
-
-function checkRules(name: string, texts: readonly string[]): string[] {
-  if (texts.length === 0) {
-    throw invalidArgument(`access key ${name} needs a rule that says what it may do, for example read,write:BUCKET`);
-  }
-  const rules = texts.map(parseAccessRule);
-  if (name === anonymousName) checkAnonymousRules(rules);
-  return [...new Set(rules.flatMap(storedRules))];
-}
-
-/** The newest pair expires with the key, and replaced pairs expire no later than that. An expiry of 0 means never. */
-function withExpiry(key: AccessKey, expiresAtMs: number): AccessKey {
-  const pairs = key.pairs.map((pair, index) => ({
-    ...pair,
-    expiresAtMs: index === 0 ? expiresAtMs : Math.min(pair.expiresAtMs, expiresAtMs || Infinity),
-  }));
-  return { ...key, pairs, expiresAtMs: expiresAtMs || undefined };
-}
-
-/** An expired key keeps its newest pair, so that it can be extended. */
-function withoutExpired(stored: StoredKey, wallMs: number): StoredKey {
-  const { key, secrets } = stored;
-  const isKept = (pair: AccessKeyPair, index: number): boolean =>
-    wallMs < expiryOf(pair) || (index === 0 && pair.expiresAtMs === key.expiresAtMs);
-  const pairs = key.pairs.filter(isKept);
-  if (pairs.length === key.pairs.length && secrets.size === pairs.length) return stored;
-  const remainingSecrets = pairs.flatMap(({ accessKey }) => {
-    const secret = secrets.get(accessKey);
-    return secret === undefined ? [] : [[accessKey, secret] as const];
-  });
-  return { key: { ...key, pairs }, secrets: new Map(remainingSecrets) };
-}
-
-function expiryOf({ expiresAtMs }: AccessKeyPair): number {
-  return expiresAtMs === 0 ? Infinity : expiresAtMs;
 }

@@ -104,7 +104,7 @@ export function accessRoutes(options: AccessRoutesOptions): readonly Route[] {
       return RevokeAccessKeyResponse.create({ ...outcome, revokedAtMs: atMs });
     }),
     unaryRoute(AccessServiceService.confirmNodes, async ({ nodes }, { principal }) => {
-      await keys.confirmNodes(nodes, describePrincipal(principal));
+      await keys.issued.confirmNodes(nodes, describePrincipal(principal));
       return {};
     }),
     unaryRoute(AccessServiceService.removeAnonymousRules, async (request, call) => {

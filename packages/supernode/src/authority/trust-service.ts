@@ -106,7 +106,7 @@ class TrustService {
     if (isNew) {
       const server =
         name.role === "gateway" ? storedKeys.get(gatewayKeyName(name.id)).key : serverMade("datanode", name.id);
-      await storedKeys.noteServer(server, readJoinToken(request.joinToken));
+      await storedKeys.issued.noteServer(server, readJoinToken(request.joinToken));
       // A revocation that has come meanwhile has not found the link.
       authority.checkJoinToken(request.joinToken, this.#epoch);
     }
@@ -129,7 +129,7 @@ class TrustService {
       kind: superNode ? "supernode" : "node",
       epoch: this.#epoch,
     });
-    await this.#options.storedKeys.noteToken(token, makerOf(call.principal));
+    await this.#options.storedKeys.issued.noteToken(token, makerOf(call.principal));
     const by = describePrincipal(call.principal);
     const nodeKinds = superNode ? "SuperNodes" : "DataNodes and gateways";
     this.#options.notice("token.created", `a join token for ${nodeKinds} was created by ${by}`, {
@@ -149,7 +149,7 @@ class TrustService {
     const share = () => this.#authority().share(joinToken, this.#epoch);
     share();
     this.#requireMaker(joinToken);
-    await this.#options.storedKeys.noteServer(
+    await this.#options.storedKeys.issued.noteServer(
       serverMade("supernode", peer.replace(/:\d+$/, "")),
       readJoinToken(joinToken),
     );
@@ -175,7 +175,7 @@ class TrustService {
     const nextTick = () => pause(clock, certificateTickMs - (clock.wallMs() % certificateTickMs) + 1, call.signal);
     if (!keys.named(name, clock.wallMs() - certificateTickMs)) await nextTick();
     const issued = await authority.issue({ role: "client", id: name, hosts: [], publicKey, days });
-    await this.#options.storedKeys.noteCertificate(name, makerOf(call.principal));
+    await this.#options.storedKeys.issued.noteCertificate(name, makerOf(call.principal));
     await nextTick();
     const by = describePrincipal(call.principal);
     notice("key.certified", `access key ${name} was given a certificate by ${by}`, { fields: { key: name, by } });

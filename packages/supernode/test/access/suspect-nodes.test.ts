@@ -17,8 +17,8 @@ async function setUp() {
   const join = async (maker, server) => {
     await clock.advance(1000);
     const token = { expiresAtMs: clock.wallMs() + 60_000 };
-    await keys.noteToken(token, maker);
-    await keys.noteServer(server, token);
+    await keys.issued.noteToken(token, maker);
+    await keys.issued.noteServer(server, token);
   };
   for (const name of ["boss", "ada", "bob"])
     await keys.create(CreateAccessKeyRequest.fromPartial({ name, rules: ["operate:*"] }), "a test");
@@ -31,7 +31,7 @@ test("a revocation names the servers that have joined through the key, and a res
   const { open, join, revoke } = await setUp();
   await join("ada", serverMade("supernode", "10.0.0.9"));
   expect(await revoke("ada")).toMatchObject({ suspectNodes: [2], suspectSuperNodes: ["10.0.0.9"] });
-  expect(open().suspectNodes()).toMatchObject([{ id: 2 }]);
+  expect(open().issued.suspectNodes()).toMatchObject([{ id: 2 }]);
 });
 
 test("a node that has joined before the theft is not suspect", async () => {
@@ -43,7 +43,7 @@ test("after a token that 0.8.0 has given out, every node of unknown origin is su
   const { clock, keys, revoke } = await setUp();
   const row = `made/ada ${keys.get("ada").key.createdAtMs}/(token) 1`;
   await keys.state.commit({ rows: new Map([[row, Buffer.from(String(clock.wallMs()))]]) });
-  await keys.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
+  await keys.issued.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
   expect(await revoke("ada")).toMatchObject({ suspectNodes: [1, 2] });
 });
 

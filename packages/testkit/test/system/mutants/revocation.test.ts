@@ -23,21 +23,21 @@ async function afterTheft({ AccessKeys }) {
   await create("middle", "stolen");
   await create("backdoor", "middle");
   await keys.delete("middle", "a test");
-  await keys.noteCertificate("boss", "stolen");
+  await keys.issued.noteCertificate("boss", "stolen");
   const token = { expiresAtMs: clock.wallMs() + 60_000 };
-  await keys.noteToken(token, "stolen");
+  await keys.issued.noteToken(token, "stolen");
   await create("gateway-1");
-  await keys.noteServer(keys.get("gateway-1").key, token);
-  await keys.noteServer({ name: "(datanode new)", createdAtMs: 0 }, token);
+  await keys.issued.noteServer(keys.get("gateway-1").key, token);
+  await keys.issued.noteServer({ name: "(datanode new)", createdAtMs: 0 }, token);
   // The next token drops the links of those that have expired unused.
   await clock.advance(120_000);
-  await keys.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
+  await keys.issued.noteToken({ expiresAtMs: clock.wallMs() + 60_000 }, "boss");
   await keys.revoke("stolen", clock.wallMs(), { by: "a test", caller: "boss", isInForce: false });
   return {
     isBackdoorShut: !keys.get("backdoor").key.enabled,
     isGatewayShut: !keys.get("gateway-1").key.enabled,
     isNodeSuspect:
-      keys
+      keys.issued
         .suspectNodes()
         .map(({ id }) => id)
         .join() === "2",
