@@ -1,3 +1,4 @@
+/** Our own, because the AWS SDK would add over twenty packages to every installation, for the few calls that we make. */
 import { invalidArgument, parseS3Tags } from "@quorumfs/core";
 import { unlessMissing } from "../unless-missing.js";
 import { childrenOf, S3Connection, type S3ConnectionOptions, textOf } from "./adapters/s3-connection.js";

@@ -1,4 +1,7 @@
-/** Answers the kernel's requests, many at a time, and handles interrupts. */
+/**
+ * Answers the kernel's requests, many at a time, and handles interrupts. We speak FUSE's protocol ourselves, because
+ * libfuse would need a native addon, built for each platform.
+ */
 import { type CancelTimer, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import { errnoOf, errnos, SystemError } from "../errno.js";

@@ -2,6 +2,8 @@
  * Builds elements. Text is only ever set as text, so that names from the cluster are never parsed as
  * HTML. A function as a child or as an attribute is reactive: it runs again when a signal that it read changes.
  * There is no `style` attribute, since the page's content security policy forbids it.
+ *
+ * With signals, this is all that the console needs of a framework, and it keeps the page small.
  */
 import { effect } from "alien-signals";
 
