@@ -524,6 +524,7 @@ export {
   type RangeEntry,
   type RangePage,
 } from "./listing/range-merge.js";
+export { sideBySide } from "./listing/side-by-side.js";
 export {
   assignmentAt,
   assignmentsOf,

@@ -1,4 +1,4 @@
-import { comparePaths, type QuorumError } from "@quorumfs/core";
+import { type QuorumError, sideBySide } from "@quorumfs/core";
 import type { TreeEntry, TreeFile } from "./tree.js";
 
 /** A path that exists on both sides, or on only one. */
@@ -12,61 +12,22 @@ export type Pair =
   /** Part of a tree could not be read. */
   | { readonly kind: "problem"; readonly problem: QuorumError };
 
+type Sortable = { readonly key: string; readonly entry: TreeEntry };
+
 /** Compares two trees while both are being read; each comes in byte order, in batches of any size. */
 export async function* pairsOf(
   source: AsyncIterable<readonly TreeEntry[]>,
   target: AsyncIterable<readonly TreeEntry[]>,
 ): AsyncGenerator<Pair, void, undefined> {
-  const [sources, targets] = [new TreeReader(source), new TreeReader(target)];
-  try {
-    for (;;) {
-      if (sources.needsBatch || targets.needsBatch) await Promise.all([sources.fill(), targets.fill()]);
-      const [from, to] = [sources.next, targets.next];
-      if (!from && !to) return;
-      const order = from ? (to ? compare(from, to) : -1) : 1;
-      const pair = match(order <= 0 ? sources.take() : undefined, order >= 0 ? targets.take() : undefined);
-      if (pair) yield pair;
-    }
-  } finally {
-    await Promise.all([sources.close(), targets.close()]);
+  const listings = [sortable(source, sourceKeyOf), sortable(target, targetKeyOf)] as const;
+  for await (const [, [from, to]] of sideBySide<[Sortable, Sortable]>(listings, ({ key }) => key)) {
+    const pair = match(from?.entry, to?.entry);
+    if (pair) yield pair;
   }
 }
 
-/** Hands out the entries of a tree one by one, and has to wait only between batches. */
-class TreeReader {
-  readonly #batches: AsyncIterator<readonly TreeEntry[], unknown>;
-  /** Undefined after the last one. */
-  #batch: readonly TreeEntry[] | undefined = [];
-  #at = 0;
-
-  constructor(batches: AsyncIterable<readonly TreeEntry[]>) {
-    this.#batches = batches[Symbol.asyncIterator]();
-  }
-
-  get needsBatch(): boolean {
-    return this.#at === this.#batch?.length;
-  }
-
-  /** After {@link fill}, undefined means that the tree has ended. */
-  get next(): TreeEntry | undefined {
-    return this.#batch?.[this.#at];
-  }
-
-  take(): TreeEntry | undefined {
-    return this.#batch?.[this.#at++];
-  }
-
-  async fill(): Promise<void> {
-    while (this.needsBatch) {
-      const step = await this.#batches.next();
-      this.#batch = step.done ? undefined : step.value;
-      this.#at = 0;
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#batches.return?.();
-  }
+async function* sortable(batches: AsyncIterable<readonly TreeEntry[]>, keyOf: (entry: TreeEntry) => string) {
+  for await (const batch of batches) for (const entry of batch) yield { key: keyOf(entry), entry };
 }
 
 function match(source: TreeEntry | undefined, target: TreeEntry | undefined): Pair | undefined {
@@ -80,14 +41,14 @@ function match(source: TreeEntry | undefined, target: TreeEntry | undefined): Pa
   return target && { kind: "extra", target: target.file };
 }
 
-/**
- * Negative to take the source entry next, positive for the target entry, 0 to pair them. An entry without a name is
- * taken first, on its own. So is a problem in the source, unless it is a socket, pipe or device.
- */
-function compare(source: TreeEntry, target: TreeEntry): number {
-  const [from, to] = [nameOf(source), nameOf(target)];
-  if ((source.kind === "problem" && !source.isSpecial) || from === undefined) return -1;
-  return to === undefined ? 1 : comparePaths(from, to);
+// An entry without a name is taken at once, on its own. So is a problem in the source, unless it is a socket, pipe or
+// device. Their keys sort before every path, and equal none, since no path contains NUL.
+function sourceKeyOf(entry: TreeEntry): string {
+  return (entry.kind === "problem" && !entry.isSpecial ? undefined : nameOf(entry)) ?? "\0source";
+}
+
+function targetKeyOf(entry: TreeEntry): string {
+  return nameOf(entry) ?? "\0target";
 }
 
 function nameOf(entry: TreeEntry): string | undefined {

@@ -147,19 +147,6 @@ export interface History<Version = Entry> {
   readonly versions: readonly Version[];
 }
 
-/** Groups consecutive items that have the same path, and keeps their order. */
-export async function* historiesOf<Version extends { readonly path: string }>(
-  all: AsyncIterable<Version> | Iterable<Version>,
-): AsyncGenerator<History<Version>> {
-  let history: { path: string; versions: Version[] } | undefined;
-  for await (const version of all) {
-    if (history && history.path !== version.path) yield history;
-    if (history?.path !== version.path) history = { path: version.path, versions: [] };
-    history.versions.push(version);
-  }
-  if (history) yield history;
-}
-
 export function totalOf(pages: readonly Page[], what: "files" | "bytes"): number {
   return pages.reduce((sum, page) => sum + page[what], 0);
 }

@@ -1,6 +1,6 @@
 import type { BucketInfo, FileInfo, ListOptions, QuorumFs } from "@quorumfs/client";
-import { sideBySide } from "../side-by-side.js";
-import { type History, historiesOf } from "./format.js";
+import { sideBySide } from "@quorumfs/core";
+import type { History } from "./format.js";
 
 export type ListedFile = FileInfo & {
   readonly isDeleteMarker?: boolean;
@@ -20,10 +20,14 @@ export async function* listHistories(
       if (file.kind !== "prefix") yield { path: file.path, versions: [file] };
     return;
   }
-  async function* listVersions(): AsyncGenerator<ListedFile> {
-    for await (const entry of cluster.versions(name, options)) if (entry.kind !== "prefix") yield entry;
+  let history: { path: string; versions: ListedFile[] } | undefined;
+  for await (const entry of cluster.versions(name, options)) {
+    if (entry.kind === "prefix") continue;
+    if (history && history.path !== entry.path) yield { ...history, versions: history.versions.toReversed() };
+    if (history?.path !== entry.path) history = { path: entry.path, versions: [] };
+    history.versions.push(entry);
   }
-  for await (const { path, versions } of historiesOf(listVersions())) yield { path, versions: versions.toReversed() };
+  if (history) yield { ...history, versions: history.versions.toReversed() };
 }
 
 /**

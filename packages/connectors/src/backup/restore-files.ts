@@ -7,7 +7,7 @@ import { gapText, gapWithin, hasEnvelope, type ListingGap, ListingGaps, noop, Qu
 import { downloading } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
-import { type Entry, historiesOf } from "./format.js";
+import type { Entry } from "./format.js";
 import { listHistories } from "./listing.js";
 import { type Repository, rethrowUnlessCorrupt } from "./repository.js";
 import { countRestored, leaveOut, type Restoration, writtenMeanwhile } from "./restoration.js";
@@ -53,8 +53,8 @@ export async function restoreFiles(restoration: Restoration, filesOptions: Files
       }
       const selected = entries.filter(({ path }) => path === prefix || path.startsWith(directory));
       const files: (Histories & { readonly path: string })[] = [];
-      for await (const { path, versions } of historiesOf(selected))
-        files.push({ path, saved: versions, existing: (await listing?.find(path))?.versions ?? [] });
+      for (const [path, saved] of Map.groupBy(selected, (entry) => entry.path))
+        files.push({ path, saved, existing: (await listing?.find(path))?.versions ?? [] });
       hasNamedFile ||= prefix !== directory && files.some(({ path }) => path === prefix);
       const examined = new Array<ExaminedFile>(files.length);
       await inParallel(files.entries(), run, async ([at, file]) => {

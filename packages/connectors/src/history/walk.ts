@@ -1,6 +1,5 @@
 /** How an import and a second site find the two histories of each key. What they do about a difference is their own. */
-import { QuorumError } from "@quorumfs/core";
-import { sideBySide } from "../side-by-side.js";
+import { QuorumError, sideBySide } from "@quorumfs/core";
 import { historiesOf, type History } from "./history.js";
 import type { Copy, Histories, SourceVersion } from "./version.js";
 

@@ -5,12 +5,11 @@
  * each of its mistakes. So this one asks through the oldest call, ListObjects, has its own parser, and continues after
  * the last key that it has seen instead of where the store says. Where the two sides' listings differ, a HEAD decides.
  */
-import { invalidArgument, KeyedQueue, QuorumError } from "@quorumfs/core";
+import { invalidArgument, KeyedQueue, QuorumError, sideBySide } from "@quorumfs/core";
 import { dateOf } from "../backup/adapters/host.js";
 import { hasNewId, type Copy } from "../history/version.js";
 import { inParallel } from "../in-parallel.js";
 import { childrenOf, type S3Connection, textOf } from "../s3/adapters/s3-connection.js";
-import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { BucketPass } from "./bucket-pass.js";
 

@@ -8,10 +8,10 @@ import {
   missingLock,
   QuorumError,
   s3TagsAttribute,
+  sideBySide,
 } from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
 import { hiddenAttributesAdvice } from "../hidden-attributes.js";
-import { sideBySide } from "../side-by-side.js";
 import { unlessMissing } from "../unless-missing.js";
 import type { ClusterBucket } from "./cluster-bucket.js";
 import type { Downtimes } from "./downtimes.js";

@@ -8,13 +8,13 @@ import {
   QuorumError,
   type Random,
   Semaphore,
+  sideBySide,
   type SourceSnapshot,
   type SourceSnapshots,
 } from "@quorumfs/core";
 import { rethrowUnlessCorrupt } from "../backup/repository.js";
 import { inParallel } from "../in-parallel.js";
 import { type Copy, isCopyOf } from "../history/version.js";
-import { sideBySide } from "../side-by-side.js";
 import { copying, hasSameAttributes, type SiteBucket } from "./site-bucket.js";
 
 interface SnapshotCopyOptions {

@@ -1,4 +1,4 @@
-import { comparePaths } from "@quorumfs/core";
+import { comparePaths } from "../file/path.js";
 
 type Row<Items> = { readonly [Side in keyof Items]: Items[Side] | undefined };
 
