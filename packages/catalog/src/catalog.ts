@@ -1,7 +1,7 @@
 /**
  * The catalog's main loop: connect to PostgreSQL, become its only writer, sync, and begin again if the connection ends.
  */
-import { BackOff, pause, QuorumError } from "@quorumfs/core";
+import { BackOff, pause, QuorumError, refused } from "@quorumfs/core";
 import { ClusterSync } from "./cluster-sync.js";
 import type { Database } from "./database.js";
 import { openSchema, tryLock } from "./schema.js";
@@ -65,10 +65,7 @@ async function becomeWriter({ config, database, signal, clock, log }: Session): 
   const { schema } = config;
   if (await tryLock(database.query, schema)) return;
   if (config.once) {
-    throw new QuorumError({
-      code: "precondition_failed",
-      message: `another quorumfs-catalog is writing schema ${schema}`,
-    });
+    throw refused(`another quorumfs-catalog is writing schema ${schema}`);
   }
   log.info("catalog.standing-by", { schema });
   while (!(await tryLock(database.query, schema))) await pause(clock, lockPollMs, signal);

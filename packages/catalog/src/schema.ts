@@ -1,7 +1,7 @@
 /**
  * The catalog's tables. People's queries depend on them, so they only ever gain columns. See docs/guides/CATALOG.md.
  */
-import { QuorumError } from "@quorumfs/core";
+import { refused } from "@quorumfs/core";
 import type { Query } from "./database.js";
 
 const schemaVersion = 1;
@@ -113,7 +113,7 @@ export async function openSchema(
     "SELECT current_setting('server_encoding') AS encoding, current_schema() AS schema, to_regclass('catalog') AS catalog",
   );
   if (environment?.encoding !== "UTF8")
-    throw unusableSchemaError(`the database must have the encoding UTF8, not ${environment?.encoding}`);
+    throw refused(`the database must have the encoding UTF8, not ${environment?.encoding}`);
   if (environment.schema === null) await query(`CREATE SCHEMA "${schema}"`);
   if (environment.catalog === null) {
     await query(createTablesSql);
@@ -121,11 +121,9 @@ export async function openSchema(
   }
   const [catalog] = await query<{ cluster_id?: string; schema_version?: number }>("SELECT * FROM catalog LIMIT 1");
   if (catalog?.cluster_id !== clusterId)
-    throw unusableSchemaError(
-      `schema ${schema} holds the catalog of another cluster; choose another one with --schema`,
-    );
+    throw refused(`schema ${schema} holds the catalog of another cluster; choose another one with --schema`);
   if (catalog.schema_version !== schemaVersion)
-    throw unusableSchemaError(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
+    throw refused(`schema ${schema} was written by a newer release; upgrade quorumfs-catalog`);
   for (const { table, column, sql } of laterColumns) {
     const found = await query("SELECT 1 FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2", [
       table,
@@ -133,8 +131,4 @@ export async function openSchema(
     ]);
     if (found.length === 0) await query(`ALTER TABLE ${table} ADD COLUMN ${column} ${sql}`);
   }
-}
-
-function unusableSchemaError(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

@@ -1,7 +1,7 @@
 /** Logins that give a session of a role: through a provider's page, or with a token from a file. */
 import { resolve } from "node:path";
 import { type Login, type SignOn, signOn } from "@quorumfs/client";
-import { invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { denied, invalidArgument, pause, QuorumError } from "@quorumfs/core";
 import { fetchAuthorities, fingerprintOf, firstAnswer } from "@quorumfs/security";
 import { loginAt } from "./adapters/logins.js";
 import { readText } from "./adapters/read-text.js";
@@ -74,8 +74,4 @@ async function logInAtProvider(cluster: SignOn, role: string, { clock, stopping,
     if (typeof answer !== "string") return answer;
     if (answer === "slow down") intervalMs += slowDownMs;
   }
-}
-
-function denied(message: string): QuorumError {
-  return new QuorumError({ code: "permission_denied", message });
 }

@@ -1,6 +1,6 @@
 import { rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";
-import { QuorumError } from "@quorumfs/core";
+import { refused } from "@quorumfs/core";
 import { isMissing, localError } from "@quorumfs/platform";
 
 /**
@@ -16,10 +16,9 @@ export async function removeLocal(
   try {
     const stats = await stat(path);
     if (stats.size !== size || stats.mtimeMs !== modifiedMs) {
-      throw new QuorumError({
-        code: "precondition_failed",
-        message: `${path} was changed by another process in the meantime and was not deleted; run the command again`,
-      });
+      throw refused(
+        `${path} was changed by another process in the meantime and was not deleted; run the command again`,
+      );
     }
     await unlink(path);
   } catch (error) {

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { unlinkSync, type Stats } from "node:fs";
 import { open, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import { type ByteSource, QuorumError } from "@quorumfs/core";
+import { type ByteSource, QuorumError, refused } from "@quorumfs/core";
 import { FileSink, isNodeError, localError, type OpenFile, quickFs, writeAll } from "@quorumfs/platform";
 import { statOf } from "./find-local.js";
 import { withWriteError, resolveLink, partPathOf, directoryInTheWay, putInPlace } from "./part-file.js";
@@ -158,8 +158,5 @@ async function requireUnchanged(path: string, expected: LocalState | "nothing"):
       ? expected === "nothing" && !stats
       : stats.size === expected.size && stats.mtimeMs === expected.modifiedMs;
   if (isSame) return;
-  throw new QuorumError({
-    code: "precondition_failed",
-    message: `${path} was changed by another process in the meantime and was not replaced; run the command again`,
-  });
+  throw refused(`${path} was changed by another process in the meantime and was not replaced; run the command again`);
 }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AuditSetting, BucketInfo, BucketStoreChange, StorePlan } from "@quorumfs/client";
-import { invalidArgument, QuorumError, siteRoleText } from "@quorumfs/core";
+import { invalidArgument, QuorumError, refused, siteRoleText } from "@quorumfs/core";
 import { describeProtection, recordsLimitText } from "@quorumfs/diagnostics";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -107,8 +107,9 @@ const create = command({
       requireSameFixedSettings(bucket, fixedSettings);
       const wantedStore = await withDefaultScheme(cluster, store ?? {}, operationOptions(context));
       if (!isDeepStrictEqual({ ...bucket, ...protection }, { ...bucket }) || !storeMatches(bucket, wantedStore)) {
-        const message = `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`;
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused(
+          `bucket ${name} already exists, with other settings; change them with: quorumfs bucket set ${name}`,
+        );
       }
       requireAudit(bucket, audit);
       await context.printer.one(bucket, `${name} already exists`);
@@ -130,10 +131,9 @@ async function planOf(context: Context, { name, store }: BucketInfo): Promise<St
 /** @throws QuorumError `precondition_failed` */
 function requireAudit({ name, audit }: BucketInfo, requested: AuditSetting = audit): void {
   if (audit === requested) return;
-  throw new QuorumError({
-    code: "precondition_failed",
-    message: `bucket ${name} already exists, with audit ${audit}; change that with: quorumfs bucket audit ${name} ${requested}`,
-  });
+  throw refused(
+    `bucket ${name} already exists, with audit ${audit}; change that with: quorumfs bucket audit ${name} ${requested}`,
+  );
 }
 
 /** @throws QuorumError `precondition_failed` */
@@ -141,10 +141,9 @@ function requireSameFixedSettings(bucket: BucketInfo, requested: Partial<BucketI
   const { name, readQuorum, writeQuorum, durability } = bucket;
   const { readQuorum: read = readQuorum, writeQuorum: write = writeQuorum } = requested;
   if (read === readQuorum && write === writeQuorum && requested.durability === durability) return;
-  throw new QuorumError({
-    code: "precondition_failed",
-    message: `bucket ${name} already exists, with R=${readQuorum}, W=${writeQuorum} and durability ${durability}; these cannot be changed`,
-  });
+  throw refused(
+    `bucket ${name} already exists, with R=${readQuorum}, W=${writeQuorum} and durability ${durability}; these cannot be changed`,
+  );
 }
 
 const list = command({

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { parseLogin } from "@quorumfs/client";
-import { invalidArgument, parseEndpoint, QuorumError } from "@quorumfs/core";
+import { invalidArgument, parseEndpoint, refused } from "@quorumfs/core";
 import { findContext, type NamedCluster, readContexts, writeContexts } from "../adapters/context-file.js";
 import { readSecretFile } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
@@ -32,10 +32,7 @@ const add = command({
     const stored = await readContexts(environment);
     const others = stored.contexts.filter((other) => other.name !== name);
     if (others.length < stored.contexts.length && !values.force) {
-      throw new QuorumError({
-        code: "precondition_failed",
-        message: `context ${name} already exists; add --force to replace it`,
-      });
+      throw refused(`context ${name} already exists; add --force to replace it`);
     }
     const loginFile = values.login && resolve(values.login);
     const defaults = loginFile

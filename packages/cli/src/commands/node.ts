@@ -1,4 +1,4 @@
-import { byMachine, QuorumError } from "@quorumfs/core";
+import { byMachine, QuorumError, refused } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
@@ -141,8 +141,7 @@ const trust = command({
     const answers = await cluster.checkup.processes({ ...call, nodes: ids });
     const waiting = answers.flatMap(({ node, process }) => (process?.awaited ? node : []));
     if (waiting.length === 0) {
-      const message = `no DataNode named ${operands.join(" or ")} runs and waits for others; see quorumfs status`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`no DataNode named ${operands.join(" or ")} runs and waits for others; see quorumfs status`);
     }
     const names = nodeName(nodes, ...waiting);
     const question = `If ${names} was restored from a copy, reads may return old versions. Let it serve?`;
@@ -166,8 +165,7 @@ const confirmNodes = command({
     const [nodes, { suspectNodes = [] }] = await Promise.all([cluster.nodes(call), cluster.status(call)]);
     const ids = operands.flatMap((name) => idsOf(name, nodes)).filter((id) => suspectNodes.includes(id));
     if (ids.length === 0) {
-      const message = `no DataNode named ${operands.join(" or ")} needs a confirmation; see quorumfs doctor`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`no DataNode named ${operands.join(" or ")} needs a confirmation; see quorumfs doctor`);
     }
     await cluster.keys.confirmNodes(ids, call);
     await context.printer.one({ confirmed: ids }, `${nodeName(nodes, ...ids)} confirmed`);
@@ -231,10 +229,7 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
     const { state } = find(node);
     if (replacedBy !== undefined) find(replacedBy);
     if (role !== "lost" || state === "down") continue;
-    throw new QuorumError({
-      code: "precondition_failed",
-      message: `${nodeName(nodes, node)} is ${state}, not lost; without --lost it hands over its files itself`,
-    });
+    throw refused(`${nodeName(nodes, node)} is ${state}, not lost; without --lost it hands over its files itself`);
   }
 }
 

@@ -1,7 +1,7 @@
 /** `restore` and `undelete`. Both only add versions, so they can be undone, and repeating them changes nothing. */
 import { isDeepStrictEqual } from "node:util";
 import type { VersionInfo } from "@quorumfs/client";
-import { countText, invalidArgument, QuorumError } from "@quorumfs/core";
+import { countText, invalidArgument, QuorumError, refused } from "@quorumfs/core";
 import { command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
@@ -90,7 +90,7 @@ export const undelete = command({
       for await (const { latest, match } of findHistories(context, selection, (version) => !version.isDeleteMarker)) {
         if (latest.isDeleteMarker && match) yield { latest, source: match };
         else if (selection.isMany) continue;
-        else if (match) throw new QuorumError({ code: "precondition_failed", message: `${remote} is not deleted` });
+        else if (match) throw refused(`${remote} is not deleted`);
         else throw new QuorumError({ code: "not_found", message: `${remote} has no version to bring back` });
       }
     }
@@ -133,10 +133,7 @@ async function requireVersioning(
   if (options.mustBeOn ? versioning === "enabled" : versioning) return;
   const message = `versioning is ${versioning ?? "off"} in bucket ${bucket}; to keep versions from now on: quorumfs bucket set ${bucket} --versioning on`;
   const otherWays = `; a snapshot or a backup may have the earlier state: see quorumfs snapshot list ${bucket}, and quorumfs backup restore --help`;
-  throw new QuorumError({
-    code: "precondition_failed",
-    message: options.namesOtherWays ? message + otherWays : message,
-  });
+  throw refused(options.namesOtherWays ? message + otherWays : message);
 }
 
 function isSame(source: VersionInfo, latest: VersionInfo): boolean {

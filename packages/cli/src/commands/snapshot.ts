@@ -1,5 +1,5 @@
 import type { SnapshotDifference, SnapshotInfo } from "@quorumfs/client";
-import { countText, formatBytes, gapError, invalidArgument, ListingGaps, noop, QuorumError } from "@quorumfs/core";
+import { countText, formatBytes, gapError, invalidArgument, ListingGaps, noop, refused } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
@@ -172,8 +172,7 @@ const restore = command({
     await printer.one(result, countsText());
     requireComplete(context, where, gaps);
     if (result.skipped === 0) return;
-    const message = `others changed ${countText(result.skipped, "file")} meanwhile; stop the writers and restore again`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`others changed ${countText(result.skipped, "file")} meanwhile; stop the writers and restore again`);
   },
 });
 

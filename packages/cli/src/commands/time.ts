@@ -1,5 +1,5 @@
 import type { NodeTime } from "@quorumfs/client";
-import { durationText, QuorumError } from "@quorumfs/core";
+import { durationText, QuorumError, refused } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
@@ -32,8 +32,7 @@ const accept = command({
     const nodes = await (await context.cluster()).time.accept(operationOptions(context));
     await show(context, nodes);
     if (!nodes.some(({ time }) => time?.state === "disputed")) return;
-    const message = "no majority of machines agrees on the time; correct their clocks, and start those that are down";
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused("no majority of machines agrees on the time; correct their clocks, and start those that are down");
   },
 });
 

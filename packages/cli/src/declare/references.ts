@@ -7,8 +7,8 @@ import {
   isAllowedInCluster,
   isSiteKeyName,
   parseAccessRule,
-  QuorumError,
   type Question,
+  refused,
   sitePolicyName,
 } from "@quorumfs/core";
 import { parseJsonText } from "./documents.js";
@@ -42,8 +42,7 @@ export function checkReferences(after: Readonly<Record<keyof CurrentAccess, read
       const missing = named[kind].find((other) => !known[kind].has(other));
       if (missing === undefined) continue;
       if (entry) throw entry.error(`${name} needs the ${kind} ${missing}; declare it, too`, "not_found");
-      const message = `--prune would delete the ${kind} ${missing}, which ${name} still needs; declare it, too`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`--prune would delete the ${kind} ${missing}, which ${name} still needs; declare it, too`);
     }
   }
 }

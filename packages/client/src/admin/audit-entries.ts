@@ -9,6 +9,7 @@ import {
   type NodeFailure,
   QuorumError,
   requireWholeNumber,
+  unavailable,
 } from "@quorumfs/core";
 import { type AuditFilter, AuditServiceService, type ListAuditEntriesResponse } from "@quorumfs/proto";
 import { type AuditEntry, toAuditEntry } from "../model/audit.js";
@@ -89,10 +90,7 @@ class NodeEntries {
 
   async #fetch(): Promise<void> {
     const onSilence = () => {
-      this.error = new QuorumError({
-        code: "unavailable",
-        message: `it has not answered for ${silenceMsMax / 1000} s`,
-      });
+      this.error = unavailable(`it has not answered for ${silenceMsMax / 1000} s`);
       this.#stop.abort();
     };
     const cancelTimer = this.#clock.after(silenceMsMax, onSilence);

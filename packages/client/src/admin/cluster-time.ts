@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { unavailable } from "@quorumfs/core";
 import { MaintenanceServiceService } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 import { askNodes, type NodeChannels } from "../cluster/ask-nodes.js";
@@ -42,8 +42,7 @@ export function timeOf(deps: TimeDeps): Time {
       const times = answers.flatMap(({ process }) => process?.time ?? []);
       const agreedMs = times.flatMap(({ state, at }) => (state === "agreed" ? at.getTime() : []));
       if (agreedMs.length > 0) return wallDate(Math.min(...agreedMs));
-      const message = "nothing expires while the cluster is not sure of the time; run `quorumfs doctor`";
-      throw new QuorumError({ code: "unavailable", message });
+      throw unavailable("nothing expires while the cluster is not sure of the time; run `quorumfs doctor`");
     },
     async accept(options = {}) {
       const answers = await askNodes(deps.nodes, options, async (channel, call) => {

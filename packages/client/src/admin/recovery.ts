@@ -11,6 +11,8 @@ import {
   nameNodes,
   partitionsAtRisk,
   QuorumError,
+  refused,
+  unavailable,
 } from "@quorumfs/core";
 import {
   AdminServiceService,
@@ -175,11 +177,11 @@ export class ClusterRecovery implements Recovery {
       for await (const { files } of channel.serverStream(RecoveryServiceService.listLostVersions, request, call)) {
         const file = files.map(toFileLoss).find(isStranded);
         if (!file) continue;
-        const message =
+        throw refused(
           `${JSON.stringify(file.name)} is unproven, and no other replica has supplied it, so finishing would lose ` +
-          'it; quorumfs recover report names all such files. Rescue them as RECOVERY.md says under "Several damaged ' +
-          'stores", or give them up with --drop-unproven';
-        throw new QuorumError({ code: "precondition_failed", message });
+            'it; quorumfs recover report names all such files. Rescue them as RECOVERY.md says under "Several damaged ' +
+            'stores", or give them up with --drop-unproven',
+        );
       }
     }
   }
@@ -190,7 +192,7 @@ export class ClusterRecovery implements Recovery {
     await Promise.all(
       members.map(async ({ id, state }) => {
         const channel = state !== NodeState.NODE_STATE_DOWN && this.#nodes().get(id)?.channel;
-        if (!channel) throw new QuorumError({ code: "unavailable", message: `${nameNodes(nodes, id)} is down` });
+        if (!channel) throw unavailable(`${nameNodes(nodes, id)} is down`);
         await ask(channel).catch((cause: unknown) => {
           const { code, message } = QuorumError.from(cause);
           throw new QuorumError({ code, message: `${nameNodes(nodes, id)}: ${message}`, cause });
@@ -227,12 +229,9 @@ export class ClusterRecovery implements Recovery {
       .map(({ id, state }) => {
         const channel = this.#nodes().get(id)?.channel;
         if (channel && state !== NodeState.NODE_STATE_DOWN) return channel;
-        throw new QuorumError({
-          code: "unavailable",
-          message: `${nameNodes(nodes, id)} does not answer; start it, and try again`,
-        });
+        throw unavailable(`${nameNodes(nodes, id)} does not answer; start it, and try again`);
       });
-    if (!first) throw new QuorumError({ code: "unavailable", message: "the cluster has no DataNode" });
+    if (!first) throw unavailable("the cluster has no DataNode");
     return [first, ...others];
   }
 }

@@ -21,7 +21,6 @@ import {
   type PartitionTable,
   placesAtOnce,
   positionOf,
-  QuorumError,
   type QuorumSettings,
   replicasOf,
   schemeOfChunk,
@@ -29,6 +28,7 @@ import {
   type ShardPlace,
   type ShardTable,
   tableOf,
+  unavailable,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, type Node, NodeRole, type Partition, type ViewPosition } from "@quorumfs/proto";
 import { type BucketInfo, byName, toBucketInfo } from "../model/bucket.js";
@@ -232,9 +232,6 @@ export class ClusterView {
   /** @throws QuorumError `unavailable` while too few DataNodes have joined for a first layout */
   requireFormed(): void {
     if (this.layout > 0) return;
-    throw new QuorumError({
-      code: "unavailable",
-      message: `the cluster is still forming: ${this.nodes.size} of ${this.replicas} DataNodes have joined`,
-    });
+    throw unavailable(`the cluster is still forming: ${this.nodes.size} of ${this.replicas} DataNodes have joined`);
   }
 }

@@ -2,7 +2,7 @@
  * Decides whether `photos--monday` is a snapshot or a real bucket. The client's view usually tells. Either may be newer
  * than the view, so the cluster is asked about a name that the view lacks.
  */
-import { parseSnapshotBucket, QuorumError, type SnapshotName } from "@quorumfs/core";
+import { denied, parseSnapshotBucket, QuorumError, refused, type SnapshotName } from "@quorumfs/core";
 import type { ClusterView } from "../cluster/cluster-view.js";
 import type { BucketInfo } from "../model/bucket.js";
 import type { Buckets } from "../quorumfs.js";
@@ -34,16 +34,14 @@ export class SnapshotNames {
     if (!parsed || exists === undefined) return undefined;
     if (exists) return parsed;
     if (await this.#lookUp(bucketOf(name))) return undefined;
-    const message = `bucket ${parsed.bucket} has no snapshot ${parsed.snapshot}`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`bucket ${parsed.bucket} has no snapshot ${parsed.snapshot}`);
   }
 
   /** @throws QuorumError `permission_denied` for a snapshot */
   async requireWritable(name: string): Promise<void> {
     const parsed = this.#parse(name);
     if (!parsed || !(await this.#exists(parsed))) return;
-    const message = `${bucketOf(name)} is a snapshot, which is read-only; write to bucket ${parsed.bucket} instead`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(`${bucketOf(name)} is a snapshot, which is read-only; write to bucket ${parsed.bucket} instead`);
   }
 
   #parse(name: string): SnapshotName | undefined {

@@ -2,7 +2,7 @@
  * Chooses the snapshot for a command that names none. The newest is not always the one that is meant: it may have a
  * single bucket, or be the first backup of the empty server that has replaced the lost one.
  */
-import { countText, formatBytes, QuorumError } from "@quorumfs/core";
+import { countText, formatBytes, QuorumError, refused } from "@quorumfs/core";
 import type { Snapshot } from "./format.js";
 import { corruptError, notFoundError, type Repository, rethrowUnlessCorrupt, summaryOf } from "./repository.js";
 
@@ -39,8 +39,7 @@ export async function chooseSnapshot(
   }
   if (candidates.length + damaged.length === 1) return newest;
   const list = [...candidates.map((one) => describe(one, bucket)), ...damaged].join("; ");
-  const message = `the newest snapshot may not be the one that you want, so choose one with --snapshot ID: ${list}`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`the newest snapshot may not be the one that you want, so choose one with --snapshot ID: ${list}`);
 }
 
 function supersedes(newer: Snapshot, older: Snapshot, bucket: string | undefined): boolean {

@@ -5,7 +5,7 @@
  * least one sees the other. A lock is a lease, which its holder gives up 20 minutes before it looks stale.
  * Since either clock may be wrong, a lock that looks stale is broken only after it has been seen to miss two renewals.
  */
-import { pause, QuorumError } from "@quorumfs/core";
+import { pause, QuorumError, refused } from "@quorumfs/core";
 import { hasEnded, type ProcessIdentity, thisProcess } from "./adapters/host.js";
 import { discard, namesIn, tryParseJson } from "./repository.js";
 import type { BackupRun } from "./run.js";
@@ -42,7 +42,7 @@ export async function withLock<Result>(
     // The wall clock can be set back, and the monotonic one stands still while the machine sleeps.
     const elapsedMs = Math.max(clock.wallMs() - renewed.wallMs, clock.nowMs() - renewed.nowMs);
     if (!isBroken && elapsedMs < lostAfterMs) return;
-    throw conflictError(`the lock on ${place.url} was not renewed in time; run the command again`);
+    throw refused(`the lock on ${place.url} was not renewed in time; run the command again`);
   };
   const write = async (): Promise<void> => {
     const time = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
@@ -99,7 +99,7 @@ export async function requireNoConflictingLock(
     else if (command === "prune" || holder.command !== "create") rivals.push({ name, holder });
   }
   const refusal = ({ name, holder }: (typeof rivals)[number]) =>
-    conflictError(
+    refused(
       `backup ${holder.command} is using ${place.url} (process ${holder.pid} on ${holder.host}); try again later. ` +
         `If that process is gone, wait ${staleAfterMs / 60_000} minutes or delete ${name}`,
     );
@@ -140,8 +140,4 @@ async function breakUnlessRenewed({ place }: BackupRun, name: string, holder: Ho
   const isAbandoned = !later || later.renewedAtMs === holder.renewedAtMs;
   if (isAbandoned) await discard(place, name);
   return isAbandoned;
-}
-
-function conflictError(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

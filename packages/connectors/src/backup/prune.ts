@@ -2,7 +2,7 @@
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
 import { isDeepStrictEqual } from "node:util";
-import { countText, dayMs, formatBytes, noop, QuorumError } from "@quorumfs/core";
+import { countText, dayMs, formatBytes, noop, QuorumError, refused } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
@@ -113,8 +113,7 @@ async function makeRoom(run: BackupRun, repository: Repository, plan: Plan): Pro
 async function requireSameSnapshots(repository: Repository, { kept, result }: Plan): Promise<void> {
   const others = (await repository.snapshots()).filter(({ id }) => !result.removed.includes(id));
   if (isDeepStrictEqual(others, kept)) return;
-  const message = "another run has changed the backup meanwhile; run the command again";
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused("another run has changed the backup meanwhile; run the command again");
 }
 
 async function* emptiedIn(place: Place): AsyncGenerator<string> {

@@ -1,7 +1,7 @@
 /** Finds the accounts that the SuperNode would refuse, before any is written (ACCESS.md, "Limits"). */
 import type { ExportedAccessKey, GroupInfo } from "@quorumfs/client";
 import { storedBytesOf } from "@quorumfs/client/keys";
-import { accessBytesMax, attachedNamesMax, QuorumError } from "@quorumfs/core";
+import { accessBytesMax, attachedNamesMax, refused } from "@quorumfs/core";
 
 /** A key, a group, or the text of a policy. */
 export type Account = ExportedAccessKey | Omit<GroupInfo, "name"> | string;
@@ -32,8 +32,7 @@ export function checkAccountLimits(present: ReadonlyMap<string, Account>, writes
       reasons.add(`the cluster's ${kind} would take more than ${accessBytesMax / 2 ** 20} MiB`);
   }
   if (reasons.size === 0) return;
-  const message = `${[...reasons].join("; ")}; remove some in the source`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`${[...reasons].join("; ")}; remove some in the source`);
 }
 
 function excessNamesOf({ subject, account }: AccountWrite): string[] {

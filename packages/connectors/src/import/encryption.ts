@@ -1,6 +1,6 @@
 /** The source decrypts what it sends. With the gateways' named keys, an import encrypts it again. */
 import { type AcceptedKeys, holdsVersion, type NamedEncryption, reportedKeys } from "@quorumfs/client/keys";
-import { hasEnvelope, keyVersionText, parseKeyName, QuorumError } from "@quorumfs/core";
+import { hasEnvelope, keyVersionText, parseKeyName, refused } from "@quorumfs/core";
 import type { Copy } from "../history/version.js";
 import type { Lack } from "./finding.js";
 import { diskKeysMessage, plaintextCopyMessage, plaintextMessage } from "./messages.js";
@@ -41,6 +41,5 @@ export async function requireKeyOfGateways(keys: AcceptedKeys): Promise<void> {
   const wanted = { key: keys.defaultKeyName, version: await keys.currentVersion(keys.defaultKeyName) };
   const gateways = (await reportedKeys(cluster, call))?.filter((one) => one.isUp && one.keys?.source !== "none") ?? [];
   if (gateways.length === 0 || gateways.some((one) => holdsVersion(one, wanted) !== false)) return;
-  const message = `no S3 gateway has ${keyVersionText(wanted)}; give the import the same keys as the gateways`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`no S3 gateway has ${keyVersionText(wanted)}; give the import the same keys as the gateways`);
 }

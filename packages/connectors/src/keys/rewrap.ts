@@ -26,6 +26,7 @@ import {
   type Random,
   type RecordedKeys,
   type RecordedVersion,
+  refused,
 } from "@quorumfs/core";
 import { unwrapWithNamedKey } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
@@ -162,8 +163,7 @@ async function acceptTargets({ record, kms }: RewrapOptions): Promise<readonly K
 }
 
 async function requireHeldByAll(record: KeyRecord, targets: readonly KeyVersion[]): Promise<void> {
-  const refusal = (reason: string) =>
-    new QuorumError({ code: "precondition_failed", message: `nothing was rewrapped, because ${reason}` });
+  const refusal = (reason: string) => refused(`nothing was rewrapped, because ${reason}`);
   const gateways = await freshlyReportedKeys(record.options);
   if (!gateways) throw refusal("the SuperNode does not say which keys the gateways hold; that needs the right observe");
   const silent = gateways.find(({ isUp, keys }) => isUp && !keys);
@@ -200,8 +200,7 @@ async function rewrap(object: WrappedObject, version: string, options: RewrapOpt
   const { record, kms, progress } = options;
   const { versions } = await record.read();
   if (findVersion(versions, { key, version })?.state !== "current") {
-    const message = `the key ${key} was rotated again meanwhile; keep all its versions, and repeat this with the newest`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`the key ${key} was rotated again meanwhile; keep all its versions, and repeat this with the newest`);
   }
   const before = keyVersionOf(envelope.wrapped);
   try {

@@ -1,4 +1,4 @@
-import { type CopyPart, invalidArgument, type ListingGap, QuorumError } from "@quorumfs/core";
+import { type CopyPart, invalidArgument, type ListingGap, QuorumError, refused } from "@quorumfs/core";
 import type { PendingTask } from "./backlog.js";
 import type { StoredDowntimes } from "./downtimes.js";
 import type { Sides } from "./reconcile.js";
@@ -73,9 +73,9 @@ export async function startingPoint(
     if (stored) requireSameSource(stored, identity);
     if (stored?.target === target.identity) return resumed(stored, judgement.allowed, nowMs);
     if (deletes && !(await hasFiles(source)))
-      throw refusal("the source is empty and the target is not; replicating would delete all files in the target");
+      throw refused("the source is empty and the target is not; replicating would delete all files in the target");
     if (!overwrite)
-      throw refusal(
+      throw refused(
         `the target already has files; add --overwrite to replace${deletes ? " or delete" : ""} those that differ from the source`,
       );
   }
@@ -113,8 +113,4 @@ export function requireSameSource({ source }: Checkpoint, identity: string): voi
     message: "the source is not the bucket that was replicated before",
     details: { wentBack: true },
   });
-}
-
-function refusal(message: string): QuorumError {
-  return new QuorumError({ code: "precondition_failed", message });
 }

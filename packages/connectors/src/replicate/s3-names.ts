@@ -5,7 +5,7 @@
  * MinIO stores both `a` and `a/b`, but stops listing `a/b`. Neither reports an error, so such names are refused here,
  * before they are sent.
  */
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, refused } from "@quorumfs/core";
 import type { S3Client } from "../s3/s3-client.js";
 import type { S3Probe } from "./s3-probe.js";
 
@@ -78,10 +78,7 @@ export class S3Names {
     for (const [claimedPath, isAllowed] of conflictingClaims) if (await isAllowed) other ??= claimedPath;
     other ??= (await this.#fileAbove(path)) ?? (await this.#fileBelow(path));
     if (other === undefined || (await this.#probe.keepsNames(["a", "a/b"]))) return;
-    throw new QuorumError({
-      code: "precondition_failed",
-      message: `the target has ${this.#prefix}${other}, and cannot store a file and a directory of the same name`,
-    });
+    throw refused(`the target has ${this.#prefix}${other}, and cannot store a file and a directory of the same name`);
   }
 
   async #fileAbove(path: string): Promise<string | undefined> {

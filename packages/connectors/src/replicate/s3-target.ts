@@ -3,6 +3,7 @@ import {
   invalidArgument,
   QuorumError,
   type Random,
+  refused,
   s3EncryptionAttribute,
   s3TagsAttribute,
   Semaphore,
@@ -55,10 +56,7 @@ export function s3Target(
       // This catches name collisions that S3Names does not know about, such as `A` and `a` on a disk that ignores case.
       // HEAD has returned a copy of another path, and `find` shows that the listing has no object with this exact key.
       if (isOfOtherPath && !(await s3.find(head.key)))
-        throw new QuorumError({
-          code: "precondition_failed",
-          message: "the target treats this name as the name of a different file",
-        });
+        throw refused("the target treats this name as the name of a different file");
       return {
         ...emptyMetadata,
         size: head.size,

@@ -1,5 +1,5 @@
 import type { GroupInfo, NamedPolicy } from "@quorumfs/client";
-import { actions, parseAccessRule, QuorumError, writtenAccessRules } from "@quorumfs/core";
+import { actions, parseAccessRule, QuorumError, refused, writtenAccessRules } from "@quorumfs/core";
 import { revisionOf } from "@quorumfs/platform";
 import type {
   AccessDocuments,
@@ -34,8 +34,7 @@ export const accessRoutes: Routes = {
       (one) => one.name === name,
     );
     if (readyMade && options.ifRevision === revisionOf.nothing) {
-      const message = `policy ${name} is ready-made; choose another name, or edit that one`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`policy ${name} is ready-made; choose another name, or edit that one`);
     }
     // To the cluster, the first edit of a ready-made policy creates it.
     if (readyMade && options.ifRevision === policyView(readyMade).revision) options.ifRevision = revisionOf.nothing;

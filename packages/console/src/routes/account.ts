@@ -1,6 +1,6 @@
 /** A user's own service accounts and password. These are the tasks of `mc admin`, so the SuperNode's rules are too. */
 import type { AdminRequest, AdminResult } from "@quorumfs/client";
-import { invalidArgument, isAllowedInCluster, newKeyPair, QuorumError, type Random } from "@quorumfs/core";
+import { invalidArgument, isAllowedInCluster, newKeyPair, QuorumError, type Random, refused } from "@quorumfs/core";
 import type { AccountView, KeySecret } from "../api/index.js";
 import { keyViews } from "../views/key-view.js";
 import { readFields, required } from "./fields.js";
@@ -57,6 +57,5 @@ async function administer({ client, viewer, signal }: RequestContext, request: A
   if (result.obstacle === "no-account") {
     throw new QuorumError({ code: "not_found", message: "there is no such service account" });
   }
-  const message = `this login is not a user that can do this for itself (${result.obstacle}); ask an operator`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`this login is not a user that can do this for itself (${result.obstacle}); ask an operator`);
 }

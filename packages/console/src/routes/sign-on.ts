@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { SignOn } from "@quorumfs/client";
-import { QuorumError } from "@quorumfs/core";
+import { denied, QuorumError } from "@quorumfs/core";
 import { Fields, readJson } from "@quorumfs/service/http";
 import type { SignOnRoles, SignOnStart } from "../api/index.js";
 import { expiredCookie, newCookie, readCookie } from "../server/cookie.js";
@@ -40,8 +40,7 @@ export function signOnRoutes(signOn: () => SignOn, authentication: KeyAuthentica
         const { search } = new URL(request.url ?? "", "http://localhost");
         const login = ticket && (await signOn().finish({ role, ticket }, search));
         if (typeof login !== "object") {
-          const message = "this login has taken too long, or has begun in another browser; log in again";
-          throw new QuorumError({ code: "permission_denied", message });
+          throw denied("this login has taken too long, or has begun in another browser; log in again");
         }
         cookie = authentication.admit(request, login);
       } catch (thrown) {

@@ -9,3 +9,8 @@ export function refused(message: string): QuorumError {
 export function denied(message: string): QuorumError {
   return new QuorumError({ code: "permission_denied", message });
 }
+
+/** The error for a request that cannot be served now, but may be later. */
+export function unavailable(message: string): QuorumError {
+  return new QuorumError({ code: "unavailable", message });
+}

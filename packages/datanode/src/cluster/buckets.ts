@@ -1,4 +1,4 @@
-import { bucketId, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import { bucketId, QuorumError, type Route, unaryRoute, unavailable } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import type { BucketView, ClusterView } from "./cluster-view.js";
@@ -37,8 +37,7 @@ export class Buckets {
     if (bucket) return bucket;
     const { forming, isOverruled } = this.#store.view;
     if (isOverruled) {
-      const message = "this DataNode follows a SuperNode whose store is out of date; run quorumfs supernode reseed";
-      throw new QuorumError({ code: "unavailable", message });
+      throw unavailable("this DataNode follows a SuperNode whose store is out of date; run quorumfs supernode reseed");
     }
     if (forming !== undefined) throw new QuorumError({ code: "unavailable", message: forming });
     throw new QuorumError({

@@ -1,5 +1,6 @@
 import {
   continues,
+  denied,
   type Disk,
   forgottenBuckets,
   hasOlderSettings,
@@ -7,6 +8,7 @@ import {
   noop,
   QuorumError,
   type TableWrite,
+  unavailable,
 } from "@quorumfs/core";
 import { Cluster, type ViewPosition } from "@quorumfs/proto";
 import { SealedTable } from "@quorumfs/storage";
@@ -95,16 +97,12 @@ export class ClusterStore {
   async install(cluster: Cluster): Promise<void> {
     const previousView = this.#view;
     if (previousView.clusterId !== "" && cluster.clusterId !== previousView.clusterId) {
-      throw new QuorumError({
-        code: "permission_denied",
-        message: `this DataNode belongs to cluster ${previousView.clusterId}, not ${cluster.clusterId}`,
-      });
+      throw denied(`this DataNode belongs to cluster ${previousView.clusterId}, not ${cluster.clusterId}`);
     }
     if (wasGivenUp(cluster.layout, this.#self?.member?.nodeId)) throw givenUpError();
     const generation = cluster.superNodes?.generation ?? 0;
     if (generation < this.#generation && cluster.revision > this.#newest.revision) {
-      const message = `this view comes from SuperNodes that generation ${this.#generation} has superseded`;
-      throw new QuorumError({ code: "unavailable", message });
+      throw unavailable(`this view comes from SuperNodes that generation ${this.#generation} has superseded`);
     }
     // This revision may still be on its way to the disk, so the caller waits for that commit.
     if (cluster.revision <= this.#newest.revision) return this.#installing;

@@ -3,7 +3,7 @@
  * accepts no vote in its bucket. If the SuperNode does not open the next one in time, the node goes on by itself, and
  * the snapshot fails.
  */
-import { type BucketId, type Clock, type Log, QuorumError } from "@quorumfs/core";
+import { type BucketId, type Clock, type Log, type QuorumError, refused } from "@quorumfs/core";
 import type { ClusterStore } from "./cluster-store.js";
 import type { BucketView } from "./cluster-view.js";
 
@@ -87,8 +87,5 @@ export class Epochs {
 
 /** Not `not_found`, which callers would take for a file that the snapshot lacks. */
 export function missingSnapshotError(bucket: BucketView, name: string): QuorumError {
-  return new QuorumError({
-    code: "precondition_failed",
-    message: `bucket ${bucket.name} has no snapshot ${JSON.stringify(name.slice(0, 63))}`,
-  });
+  return refused(`bucket ${bucket.name} has no snapshot ${JSON.stringify(name.slice(0, 63))}`);
 }

@@ -14,6 +14,7 @@ import {
   type Principal,
   QuorumError,
   type Random,
+  unavailable,
   withContent,
 } from "@quorumfs/core";
 import { type FileLoss, LossKind } from "@quorumfs/proto";
@@ -233,11 +234,7 @@ export class LostRecords {
       const { accepted, value } = unproven.record.decode();
       await withRetries(clock, signal, async () => {
         const outcome = replica.repair.putBack(file, { accepted, value: withContent(value, unproven.content) });
-        if (outcome === "not now")
-          throw new QuorumError({
-            code: "unavailable",
-            message: "an unproven record cannot be brought back yet; try again",
-          });
+        if (outcome === "not now") throw unavailable("an unproven record cannot be brought back yet; try again");
         if (outcome === "put back") count += 1;
       });
     }

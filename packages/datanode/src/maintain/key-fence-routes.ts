@@ -1,5 +1,5 @@
 /** What a rewrap asks of every DataNode before it counts the objects of old keys (PROTOCOL.md, "Named keys"). */
-import { pause, QuorumError, type Route, unaryRoute } from "@quorumfs/core";
+import { pause, type Route, unaryRoute, unavailable } from "@quorumfs/core";
 import { RecoveryServiceService } from "@quorumfs/proto";
 import type { Buckets } from "../cluster/buckets.js";
 import type { Content } from "../content/content.js";
@@ -21,8 +21,7 @@ export function keyFenceRoutes(options: KeyFenceRoutesOptions): readonly Route[]
     unaryRoute(RecoveryServiceService.settleBucket, async ({ bucket: name }, { signal }) => {
       const bucket = buckets.named(name) ?? (await buckets.lookUp(name));
       if (bucket.snapshots?.list.some(({ arrivesAs }) => arrivesAs)) {
-        const message = `a snapshot of bucket ${name} is still arriving from the other site`;
-        throw new QuorumError({ code: "unavailable", message });
+        throw unavailable(`a snapshot of bucket ${name} is still arriving from the other site`);
       }
       while (buckets.named(name)?.snapshots?.list.some(({ ready }) => !ready) && !signal.aborted)
         await pause(clock, snapshotPollMs, signal);

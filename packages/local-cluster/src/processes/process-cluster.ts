@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { connect, type QuorumFs } from "@quorumfs/client";
-import { addressOf, type Clock, type KeyPair, noop, QuorumError } from "@quorumfs/core";
+import { addressOf, type Clock, type KeyPair, noop, QuorumError, unavailable } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { describeExit, errorOfExit, type Exit, type Supervised, Supervisor } from "@quorumfs/service/process";
 import { encryptionKeyFile, gatewayDirectory, prepareDataDirectory } from "../adapters/data-directory.js";
@@ -109,12 +109,10 @@ async function requireFreePorts(options: ProcessClusterOptions): Promise<void> {
   const dataNodes = Array.from({ length: nodes }, (_, index) => ({ party: index + 1, offset: index + 1 }));
   for (const { party, offset } of [...superNodeOffsets(options), ...dataNodes]) {
     if (await isPortFree(host, port + offset)) continue;
-    throw new QuorumError({
-      code: "unavailable",
-      message:
-        `port ${port + offset} on ${host}, for ${partyName(party)}, is already in use, perhaps by another cluster; ` +
+    throw unavailable(
+      `port ${port + offset} on ${host}, for ${partyName(party)}, is already in use, perhaps by another cluster; ` +
         `stop that or choose another base port, for example --port ${port + 1000}`,
-    });
+    );
   }
 }
 

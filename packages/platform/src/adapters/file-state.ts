@@ -9,7 +9,7 @@
  */
 import { type Stats, statfsSync } from "node:fs";
 import { uptime } from "node:os";
-import { type ByteSource, dayMs, QuorumError } from "@quorumfs/core";
+import { type ByteSource, dayMs, type QuorumError, refused } from "@quorumfs/core";
 import { crc32c } from "../crc.js";
 import { fileSource } from "./bulk-content.js";
 import { isProvenWithoutWriters, waitForWrite } from "./node-internals.js";
@@ -48,8 +48,7 @@ export async function fileStateOf(
   }
   const { size, mtimeMs } = stats;
   const changedError = (how: string): QuorumError => {
-    const message = `${file.path} changed while it was being read (${how}); try again when nothing is writing to it`;
-    return new QuorumError({ code: "precondition_failed", message });
+    return refused(`${file.path} changed while it was being read (${how}); try again when nothing is writing to it`);
   };
   const currentChecksum = async (): Promise<number> => {
     let checksum = 0;

@@ -4,7 +4,7 @@
  */
 import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, unavailable } from "@quorumfs/core";
 import { decodeText } from "./decode-text.js";
 import { isNodeError } from "./local-error.js";
 import { readSmallFile } from "./small-file.js";
@@ -84,12 +84,7 @@ function outputOf(program: string, args: readonly string[], timeoutMs: number): 
         error.killed === true && error.signal === "SIGKILL"
           ? `took longer than ${timeoutMs / 1000} s`
           : `failed (${String(error.code ?? error.signal)})${lastLineOf(stderr)}`;
-      reject(
-        new QuorumError({
-          code: "unavailable",
-          message: `the key command ${program} ${reason}`,
-        }),
-      );
+      reject(unavailable(`the key command ${program} ${reason}`));
     });
     // Close stdin so that a command that prompts does not wait for input.
     child.stdin?.end();

@@ -1,4 +1,4 @@
-import { type ErrorCode, keyVersionOf, QuorumError } from "@quorumfs/core";
+import { type ErrorCode, keyVersionOf, QuorumError, refused } from "@quorumfs/core";
 
 export function serviceFailure(code: ErrorCode, predicate: string, cause?: unknown): QuorumError {
   return new QuorumError({ code, message: `the key service ${predicate}`, cause });
@@ -10,10 +10,8 @@ export function noSuchKey(keyName: string): QuorumError {
 
 export function differentKey(keyName: string, wrapped: string): QuorumError {
   const source = wrapped.startsWith("vault:") ? "Vault" : "a key file";
-  return new QuorumError({
-    code: "precondition_failed",
-    message:
-      `the object needs version ${keyVersionOf(wrapped)} of the key ${keyName} from ${source}, but a different key ` +
+  return refused(
+    `the object needs version ${keyVersionOf(wrapped)} of the key ${keyName} from ${source}, but a different key ` +
       "has that name here; give all gateways the same keys, including the old versions",
-  });
+  );
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, QuorumError, unavailable } from "@quorumfs/core";
 import { lockDirectory } from "@quorumfs/platform";
 import { isMissing, systemCodeOf } from "../content/system-error.js";
 import { dataKeyBytes, DataKeys, nonceBytes } from "../encryption/data-keys.js";
@@ -166,8 +166,7 @@ function unwrapNewestIntact(
   // An unknown format in only one of the files is damage.
   const stored = results.filter((result) => result !== "another format").find((result) => result !== undefined);
   if (stored || !results.includes("another format")) return stored;
-  const message = "the file of data keys has a format that this release does not know; start a newer release";
-  throw new QuorumError({ code: "unavailable", message });
+  throw unavailable("the file of data keys has a format that this release does not know; start a newer release");
 }
 
 function nextKey(previousKeys?: StoredKeys): { readonly number: number; readonly bytes: Uint8Array } {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { denied, type Log } from "@quorumfs/core";
 import type { DiskKey } from "@quorumfs/platform";
 import { hasDataKeys, KeyRing } from "./key-ring.js";
 import { isEncrypted, requireRoomToEncrypt } from "./open-tables.js";
@@ -27,8 +27,7 @@ export function openEncryption(
   const isPlain = !isStoreEncrypted && !hasDataKeys(dataDirectory);
   if (!key) {
     if (isPlain) return undefined;
-    const message = `the data in ${dataDirectory} is encrypted; start the node with --encrypt-with and its key`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(`the data in ${dataDirectory} is encrypted; start the node with --encrypt-with and its key`);
   }
   // Once there are keys, the node no longer starts without them.
   if (isPlain) requireRoomToEncrypt(join(storesDirectory, mainStore));

@@ -7,7 +7,7 @@
  */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { formatBytes, QuorumError } from "@quorumfs/core";
+import { denied, formatBytes, QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
@@ -89,8 +89,7 @@ function hasNotice(directory: string): boolean {
 }
 
 export function keyNeededError(directory: string): QuorumError {
-  const message = `${directory} is encrypted; start the node with --encrypt-with and its key`;
-  return new QuorumError({ code: "permission_denied", message });
+  return denied(`${directory} is encrypted; start the node with --encrypt-with and its key`);
 }
 
 function openLmdb(directory: string, options: OpenOptions & { readonly packTree?: PackTree }): ShrinkingTables {

@@ -9,7 +9,6 @@ import {
   type Log,
   parseAccessRule,
   parseGroup,
-  QuorumError,
   refused,
   type Semaphore,
 } from "@quorumfs/core";
@@ -102,8 +101,7 @@ export class Documents {
     }
     if (users.length === 0) return;
     const others = users.length > 5 ? ` and ${users.length - 5} more` : "";
-    const message = `${kind} ${name} is in use; first remove it from ${users.slice(0, 5).join(", ")}${others}`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`${kind} ${name} is in use; first remove it from ${users.slice(0, 5).join(", ")}${others}`);
   }
 }
 

@@ -7,7 +7,7 @@
  * deleted only when yet another gateway joins there, so that an operator can undo a wrong guess. If the
  * predecessor returns with a token, it joins anew. Keys whose certificates have expired are deleted.
  */
-import { type CallContext, type CancelSignal, QuorumError } from "@quorumfs/core";
+import { type CallContext, type CancelSignal, denied } from "@quorumfs/core";
 import type { GatewayRecord } from "@quorumfs/proto";
 import { gatewayKeyName } from "@quorumfs/security";
 import type { AccessKeys } from "./access-keys.js";
@@ -86,8 +86,7 @@ export class GatewayKeys {
       (key) => key !== own && key.enabled && key.gateway?.place && places.includes(key.gateway.place),
     );
     if (hasSuccessor && !own?.revokedAtMs) return;
-    const message = "no other gateway has taken its place, so it is not let in again automatically";
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied("no other gateway has taken its place, so it is not let in again automatically");
   }
 
   /**

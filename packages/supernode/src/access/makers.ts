@@ -5,7 +5,7 @@
  * A link is a row of its own and no field of the key: backups and other sites must not get it, and it has to outlast a
  * key in the middle of a chain, which a thief would otherwise delete.
  */
-import { type Principal, QuorumError } from "@quorumfs/core";
+import { denied, type Principal, QuorumError } from "@quorumfs/core";
 import type { AccessKey } from "@quorumfs/proto";
 import type { AccessState } from "./access-state.js";
 
@@ -41,7 +41,7 @@ export function rowsToLink(
   if (maker === undefined) return new Map();
   const own = state.keys.get(maker)?.key;
   if (!own?.enabled || own.pairs.length === 0) {
-    throw new QuorumError({ code: "permission_denied", message: `access key ${maker} was revoked or disabled` });
+    throw denied(`access key ${maker} was revoked or disabled`);
   }
   return new Map(maker === key.name ? [] : [[`${prefix}${idOf(own)}/${idOf(key)}`, Buffer.from(String(wallMs))]]);
 }
@@ -84,9 +84,7 @@ export function requireTokenMaker(state: AccessState, token: Token, wallMs: numb
     return key !== undefined && link.startsWith(`${prefix}${idOf(key)}/`) && works(key);
   };
   if (links.length === 0 || links.some(hasMaker)) return;
-  const message =
-    "the access key that has made this join token was deleted or disabled, or has expired; get a new token";
-  throw new QuorumError({ code: "permission_denied", message });
+  throw denied("the access key that has made this join token was deleted or disabled, or has expired; get a new token");
 }
 
 /** Drops the links to keys that are being deleted, unless further links lead on from them. */

@@ -19,10 +19,10 @@ import {
   minioSettings,
   type Log,
   type Principal,
-  QuorumError,
   type QuorumSettings,
   quorumsFor,
   actionsToChange,
+  refused,
   requireAction,
   rightsToChange,
   type CancelSignal,
@@ -156,12 +156,10 @@ export class Buckets {
       const keepMs = checkFeedKeepMs(requestedKeepMs ?? bucket.feed?.keepMs ?? feedKeepMsDefault);
       if (keepMs === bucket.feed?.keepMs) return bucket;
       if (keepMs === 0 && state.settingsOf(bucket.id)?.notificationCursors.size) {
-        const message = `the notifications of bucket ${name} need its change feed; remove their rules first`;
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused(`the notifications of bucket ${name} need its change feed; remove their rules first`);
       }
       if (keepMs === 0 && bucket.site && bucket.site.role !== "off") {
-        const message = `the second site of bucket ${name} needs its change feed; stop the replication first`;
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused(`the second site of bucket ${name} needs its change feed; stop the replication first`);
       }
       const before = bucket.feed ?? { epoch: 0, keepMs: 0 };
       // A new epoch begins each time the feed is turned on.
@@ -190,12 +188,11 @@ export class Buckets {
     const auditMode = this.#options.auditModes.modeFor(request, principal);
     const layout = requireLayout(state, initialNodes);
     if (state.bucket(name)) {
-      throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} already exists` });
+      throw refused(`bucket ${name} already exists`);
     }
     const shown = state.snapshotReadAs(name);
     if (shown) {
-      const message = `bucket ${name} already exists, as a snapshot of ${shown.bucket.name}`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`bucket ${name} already exists, as a snapshot of ${shown.bucket.name}`);
     }
     requireRoomForBucket(state, name, principal);
     const storePlan = request.store && planStore(state, layout, { name, change: request.store });
@@ -274,7 +271,7 @@ function initialSettings(text: string, bucket: string): BucketSettings {
 export function requireChangeable(state: ClusterState, name: string): Bucket {
   const bucket = state.requireBucket(name);
   if (!bucket.deleting) return bucket;
-  throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is being deleted` });
+  throw refused(`bucket ${name} is being deleted`);
 }
 
 function checkDurability(durability: Durability): Durability {

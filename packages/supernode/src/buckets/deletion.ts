@@ -14,6 +14,7 @@ import {
   type NodeId,
   numbersText,
   QuorumError,
+  refused,
   type Semaphore,
 } from "@quorumfs/core";
 import type { Bucket, DeleteBucketRequest } from "@quorumfs/proto";
@@ -101,11 +102,10 @@ export class Deletion {
         throw new QuorumError({ code: "unknown_outcome", message: `bucket ${name} is still being deleted` });
       }
       if (this.#inProgress.has(name)) {
-        throw new QuorumError({ code: "precondition_failed", message: `bucket ${name} is already being deleted` });
+        throw refused(`bucket ${name} is already being deleted`);
       }
       if (bucket.snapshots?.list.length) {
-        const message = `bucket ${name} is not empty: it has snapshots; see them with: quorumfs snapshot list ${name}`;
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused(`bucket ${name} is not empty: it has snapshots; see them with: quorumfs snapshot list ${name}`);
       }
       const down = this.#membersNotLost().filter(({ id }) => state.healthOf(id) === "down");
       this.#requireEnough(
@@ -147,18 +147,14 @@ export class Deletion {
       const advice = bucket.versioning
         ? `purge its versions and delete markers first: quorumfs rm -r ${bucket.name} --all-versions`
         : "delete its files first";
-      throw new QuorumError({
-        code: "precondition_failed",
-        message: `bucket ${bucket.name} is not empty (it has ${example}, for example); ${advice}`,
-      });
+      throw refused(`bucket ${bucket.name} is not empty (it has ${example}, for example); ${advice}`);
     }
     // The scan does not show lost records, nor the older versions and chunks that have outlived them.
     const damaged = this.#membersNotLost().find(({ id }) => state.loadOf(id)?.damage?.lost);
     if (damaged) {
-      throw new QuorumError({
-        code: "precondition_failed",
-        message: `bucket ${bucket.name} may have files whose records DataNode ${damaged.id} has lost; see quorumfs recover report`,
-      });
+      throw refused(
+        `bucket ${bucket.name} may have files whose records DataNode ${damaged.id} has lost; see quorumfs recover report`,
+      );
     }
     // During a layout change, a file may have moved from a node that was not scanned yet to one that already was.
     if (state.layout?.number !== layoutAtStart) return this.#requireEmpty(bucket, unfenced, signal);

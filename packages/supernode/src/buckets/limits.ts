@@ -3,7 +3,7 @@
  * the status, which names a bucket again for each of its schemes. A bucket takes at most 220 bytes there, and each of
  * its storage classes 110.
  */
-import { bucketsMax, isInternalBucket, mayInCluster, type Principal, QuorumError } from "@quorumfs/core";
+import { bucketsMax, isInternalBucket, mayInCluster, type Principal, QuorumError, refused } from "@quorumfs/core";
 import type { BucketStore } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 
@@ -25,6 +25,5 @@ export function requireRoomForBucket({ buckets }: ClusterState, name: string, cr
 /** @param stores of all buckets. @throws QuorumError `precondition_failed` */
 export function requireRoomForClasses(stores: readonly (BucketStore | undefined)[]): void {
   if (stores.reduce((sum, store) => sum + (store?.classes.length ?? 0), 0) <= classesMax) return;
-  const message = `the buckets of a cluster can have at most ${classesMax} storage classes between them`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`the buckets of a cluster can have at most ${classesMax} storage classes between them`);
 }

@@ -8,7 +8,7 @@ import {
   type Log,
   type NotificationRule,
   notificationTargetsMax,
-  QuorumError,
+  refused,
   type Route,
   type Semaphore,
   unaryRoute,
@@ -87,8 +87,7 @@ export class NotificationTargets {
       settingsOf(bucket).notifications?.some(({ target }) => target === name),
     );
     if (bucketUsingTarget && !shouldExist) {
-      const message = `bucket ${bucketUsingTarget.name} has a rule for target ${name}; remove that first`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`bucket ${bucketUsingTarget.name} has a rule for target ${name}; remove that first`);
     }
     const key = Buffer.from(name);
     await disk.commit([this.#table.write(key, shouldExist ? key : undefined)]);

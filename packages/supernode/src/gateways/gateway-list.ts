@@ -11,7 +11,7 @@ import {
   listensOn,
   type Log,
   pause,
-  QuorumError,
+  refused,
 } from "@quorumfs/core";
 import { type Gateway, type GatewayKeys, ReportGatewayRequest } from "@quorumfs/proto";
 import { parseGatewayUrl } from "@quorumfs/service/http";
@@ -177,8 +177,7 @@ export class GatewayList {
       // On its own machine, a gateway also serves plain HTTP, for which nobody has to trust the cluster's certificate.
       if (local) return allowsHttp && local.url === `https://${local.address}` ? `http://${local.address}` : local.url;
       if (signal.aborted || clock.nowMs() - this.#startedMs >= firstReportMs) {
-        const message = "no S3 gateway is running, and links need one; start `quorumfs-s3`, or give a gateway's URL";
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused("no S3 gateway is running, and links need one; start `quorumfs-s3`, or give a gateway's URL");
       }
       await pause(clock, 100);
     }

@@ -6,6 +6,7 @@ import {
   type AccessRequest,
   type CallContext,
   type Clock,
+  denied,
   describePrincipal,
   formatFileName,
   invalidArgument,
@@ -17,7 +18,6 @@ import {
   parseAccessRule,
   parseFileName,
   type Principal,
-  QuorumError,
   requireAction,
   type SigningKey,
 } from "@quorumfs/core";
@@ -83,8 +83,7 @@ export async function createLink(
   const seconds = Math.floor(Math.min(validMs, (signer?.expiresAtMs || Infinity) - signedAtMs) / 1000);
   if (!signer || seconds < 1) {
     const who = principal?.kind === "key" ? describePrincipal(principal) : `access key ${sharedKey.name}`;
-    const message = `${who} is not allowed to ${right} ${formatFileName(file)}, so it cannot sign this link`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(`${who} is not allowed to ${right} ${formatFileName(file)}, so it cannot sign this link`);
   }
   const query = new URLSearchParams({ "X-Amz-Date": signatureTime(signedAtMs), "X-Amz-Expires": String(seconds) });
   if (versionId !== "") query.set("versionId", versionId);

@@ -1,14 +1,15 @@
 import {
   type CallContext,
   type Clock,
+  denied,
   describePrincipal,
   invalidArgument,
   type Network,
   parseEndpoint,
-  QuorumError,
   type Route,
   tooOldError,
   unaryRoute,
+  unavailable,
 } from "@quorumfs/core";
 import { type JoinGroupRequest, SuperNodeServiceService } from "@quorumfs/proto";
 import { isLoopback } from "@quorumfs/service/http";
@@ -49,8 +50,7 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
   const address = parseEndpoint(newcomer.address);
   if (newcomer.id === 0) throw invalidArgument("the id of the new SuperNode is missing");
   if (options.hasTls && call.principal?.kind !== "supernode") {
-    const message = "this cluster has TLS; join it with a token from `quorumfs supernode token`";
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied("this cluster has TLS; join it with a token from `quorumfs supernode token`");
   }
   if (address === ownAddress || isLocal(address) !== isLocal(ownAddress)) {
     throw invalidArgument(
@@ -60,8 +60,7 @@ async function checkNewcomer(newcomer: JoinGroupRequest, call: CallContext, opti
   }
   const answer = await probe(address, options);
   if (!answer) {
-    const message = `the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`;
-    throw new QuorumError({ code: "unavailable", message });
+    throw unavailable(`the leader cannot reach the new SuperNode at ${address}; check its --host and --advertise`);
   }
   if (answer.storeFormat !== undefined) throw tooOldError(`the SuperNode at ${address}`, "precondition_failed");
 }

@@ -9,7 +9,7 @@ import {
   type Layout,
   type Log,
   type NodeId,
-  QuorumError,
+  refused,
   type Semaphore,
   tablesInUse,
 } from "@quorumfs/core";
@@ -96,10 +96,7 @@ export class LayoutChanges {
     const { state } = this.#options;
     const { number } = this.requireLayout();
     if (baseLayout !== 0 && baseLayout !== number) {
-      throw new QuorumError({
-        code: "precondition_failed",
-        message: `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`,
-      });
+      throw refused(`the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`);
     }
     const request = this.#requestFor(changes, replicas);
     const plan = await this.planFor(request);
@@ -121,7 +118,7 @@ export class LayoutChanges {
       const { state } = this.#options;
       const { change } = state;
       if (!change) {
-        throw new QuorumError({ code: "precondition_failed", message: "no layout change is in progress" });
+        throw refused("no layout change is in progress");
       }
       const excused = state.members.filter(({ id }) => change.without.includes(id));
       if (excused.length > 0) await state.apply({ members: excused.map((member) => ({ ...member, isExcused: true })) });

@@ -6,9 +6,9 @@ import {
   type AccessCredential,
   type CallContext,
   type Clock,
+  denied,
   invalidArgument,
   type Log,
-  QuorumError,
   type Random,
   type RoleTrust,
   type Route,
@@ -112,10 +112,7 @@ class Logins {
     const { knownKeys, clock, random } = this.#options;
     const opened = openTicket(request.ticket, (accessKey) => knownKeys.directory.issuer(accessKey, clock.wallMs()));
     if (!opened || ("untilMs" in opened.ticket && clock.wallMs() > opened.ticket.untilMs)) {
-      throw new QuorumError({
-        code: "permission_denied",
-        message: "this login has expired or was revoked; log in again",
-      });
+      throw denied("this login has expired or was revoked; log in again");
     }
     const { ticket } = opened;
     const { name } = opened.role;
@@ -153,8 +150,7 @@ class Logins {
   #role(name: string): { readonly role: AccessCredential; readonly trust: RoleTrust } {
     const role = this.#options.knownKeys.directory.role(name, this.#options.clock.wallMs());
     if (role?.identity?.trust) return { role, trust: role.identity.trust };
-    const message = `there is no role ${JSON.stringify(name.slice(0, 80))}, or it is disabled, revoked or has expired`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(`there is no role ${JSON.stringify(name.slice(0, 80))}, or it is disabled, revoked or has expired`);
   }
 
   async #providerOf(role: string, trust: RoleTrust): Promise<Provider> {

@@ -1,5 +1,5 @@
 /** The conversation with an OpenID Connect provider: the code flow with PKCE, the device flow, and renewals. */
-import { invalidArgument, isRecord, noop, QuorumError, type RoleTrust } from "@quorumfs/core";
+import { invalidArgument, isRecord, noop, QuorumError, refused, type RoleTrust } from "@quorumfs/core";
 import { fetchFromIssuer, groupsClaimIn, isLocalIssuer, reasonOf, spellingsOf } from "@quorumfs/security";
 import * as oidc from "openid-client";
 import type { Ticket } from "./ticket.js";
@@ -66,8 +66,7 @@ export class Provider {
 
   async beginOnDevice(): Promise<{ url: string; userCode: string; intervalMs: number; ticket: Begun<"device"> }> {
     if (!this.#config.serverMetadata().device_authorization_endpoint) {
-      const message = "the identity provider does not offer the device flow, which a login in the terminal needs";
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused("the identity provider does not offer the device flow, which a login in the terminal needs");
     }
     const answer = await translated(() =>
       this.#secret.use(() => oidc.initiateDeviceAuthorization(this.#config, { scope: this.#scope })),

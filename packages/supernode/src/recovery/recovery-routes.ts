@@ -10,7 +10,7 @@ import {
   isRecovering,
   nodeId,
   partitionsAtRisk,
-  QuorumError,
+  refused,
   type Route,
   type Semaphore,
   unaryRoute,
@@ -86,8 +86,7 @@ async function start(
   const startedChange = await changes.run(async () => {
     const { number } = layoutChanges.requireLayout();
     if (baseLayout !== number) {
-      const message = `the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`the plan is for layout ${baseLayout}, but the cluster now has layout ${number}; plan again`);
     }
     const { lost, change } = planFor(lostNodes, options);
     const reason = `recovery from the loss of ${options.state.nameOf(...lost)}`;

@@ -11,8 +11,9 @@ import {
   forgottenBuckets,
   hasOlderSettings,
   isSameBucket,
-  QuorumError,
+  type QuorumError,
   quorumsFor,
+  refused,
   schemeName,
 } from "@quorumfs/core";
 import { type Bucket, type Cluster, Versioning } from "@quorumfs/proto";
@@ -140,12 +141,10 @@ function freeName({ id, name }: Bucket, buckets: readonly Bucket[]): string {
 
 function sharedIdError(bucket: Bucket, memories: readonly NodeMemory[]): QuorumError {
   const holders = memories.filter(({ cluster }) => cluster.buckets.some((other) => isSameBucket(other, bucket)));
-  return new QuorumError({
-    code: "precondition_failed",
-    message:
-      `bucket ${bucket.name} on DataNodes ${holders.map(({ node }) => node).join(", ")} has the id of another bucket on ` +
+  return refused(
+    `bucket ${bucket.name} on DataNodes ${holders.map(({ node }) => node).join(", ")} has the id of another bucket on ` +
       "the others; copy out its files, stop those DataNodes, and reseed with them declared lost",
-  });
+  );
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {

@@ -20,6 +20,7 @@ import {
   refused,
   snapshotBucketName,
   siteWriteRefusal,
+  unavailable,
 } from "@quorumfs/core";
 import {
   type Bucket,
@@ -384,8 +385,4 @@ function utcText(wallMs: number): string {
 function lockedError(bucket: string, { name, lockedUntilMs }: Snapshot): QuorumError {
   const message = `snapshot ${name} of bucket ${bucket} is locked until ${utcText(lockedUntilMs)} UTC; a lock can only be extended`;
   return new QuorumError({ code: "permission_denied", message, details: { locked: true } });
-}
-
-function unavailable(message: string): QuorumError {
-  return new QuorumError({ code: "unavailable", message });
 }

@@ -1,6 +1,6 @@
 /** A whole run: start the cluster and its clients, inject faults, let it heal, and check every guarantee. */
 import type { QuorumFs } from "@quorumfs/client";
-import { type Clock, pause, QuorumError, type Random } from "@quorumfs/core";
+import { type Clock, pause, QuorumError, type Random, unavailable } from "@quorumfs/core";
 import { partyName } from "@quorumfs/local-cluster";
 import { checkLinearizable, formatTimeline, type Operation, type Plot } from "@quorumfs/workload-generator";
 import { Archive } from "../archive.js";
@@ -130,10 +130,7 @@ async function supportedFaults({ config, machine }: RunOptions, workspace: strin
     for (const name of faultNames) if (config.faults.includes(name)) skipped.push({ name, why });
   };
   if (!machine.canFindProcesses) {
-    throw new QuorumError({
-      code: "unavailable",
-      message: "this needs Linux: it uses /proc to find out which process owns a connection",
-    });
+    throw unavailable("this needs Linux: it uses /proc to find out which process owns a connection");
   }
   const volumesFor = async (faultNames: readonly FaultName[], kind: VolumeKind): Promise<VolumeKind | undefined> => {
     if (!faultNames.some((name) => config.faults.includes(name))) return undefined;

@@ -1,4 +1,4 @@
-import { bulkPieceBytesMax, type Clock, type Duplex, pieceBytesMax, QuorumError } from "@quorumfs/core";
+import { bulkPieceBytesMax, type Clock, type Duplex, pieceBytesMax, QuorumError, unavailable } from "@quorumfs/core";
 import {
   type ChunkHeader,
   ChunkServiceService,
@@ -111,8 +111,7 @@ export class ChunkWrite {
   #failureOf(error: Error | undefined): QuorumError {
     if (error) return QuorumError.from(error);
     const { id, address } = this.#options.peer;
-    const message = `DataNode ${id} at ${address} stopped receiving a chunk before it was stored`;
-    return new QuorumError({ code: "unavailable", message });
+    return unavailable(`DataNode ${id} at ${address} stopped receiving a chunk before it was stored`);
   }
 
   #end(error: QuorumError | undefined): void {

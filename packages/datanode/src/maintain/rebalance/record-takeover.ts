@@ -14,6 +14,7 @@ import {
   QuorumError,
   type Takeover,
   takeoverOf,
+  unavailable,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView } from "../../cluster/cluster-view.js";
@@ -177,7 +178,7 @@ export class RecordTakeover {
     const bucket = await this.#bucketOf(file);
     if (!bucket) return "held";
     // Its files take no votes now, but must not be skipped: the deletion is called off if the bucket is not empty.
-    if (bucket.deleting) throw new QuorumError({ code: "unavailable", message: "its bucket is being deleted" });
+    if (bucket.deleting) throw unavailable("its bucket is being deleted");
     const oldGroup = holderGroup({ nodes: sources, survivors }, bucket.quorums);
     const answeredSources = sources.filter((node) => respondents.has(node));
     const listedStates = new Map(
@@ -187,8 +188,7 @@ export class RecordTakeover {
     if (takeover.kind === "unsettled") {
       // The listings are not a snapshot. A file that is being written looks unsettled, but has usually settled by now.
       const answers = await this.#files.ask({ bucket, path, layout }, [...new Set([...answeredSources, self])]);
-      if (!answers.has(self))
-        throw new QuorumError({ code: "unavailable", message: "this node does not vote on this file" });
+      if (!answers.has(self)) throw unavailable("this node does not vote on this file");
       states = answers;
       takeover = takeoverOf({
         self,
@@ -198,8 +198,7 @@ export class RecordTakeover {
     }
     if (takeover.kind === "nothing") return "held";
     if (takeover.kind === "short") {
-      const message = `needs the records of ${takeover.needed} nodes, got those of ${takeover.got}`;
-      throw new QuorumError({ code: "unavailable", message });
+      throw unavailable(`needs the records of ${takeover.needed} nodes, got those of ${takeover.got}`);
     }
     const localState = states.get(self);
     const localBallot = localState?.kind === "record" ? localState.accepted : undefined;

@@ -4,7 +4,7 @@ import {
   describePrincipal,
   isRecovering,
   noop,
-  QuorumError,
+  refused,
   type Route,
   Semaphore,
   unaryRoute,
@@ -173,8 +173,7 @@ export class Quarantine {
     // The operator may already know that a node is down or that a recovery has begun. Without a SuperNode, nobody does.
     await refresh().catch(noop);
     if (isRecovering(store.view.layout) || this.#options.lostRecords.count > 0) {
-      const message = "the quarantine may hold the remains of lost files; run quorumfs recover finish first";
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused("the quarantine may hold the remains of lost files; run quorumfs recover finish first");
     }
     // What cannot be checked file by file goes only if the cluster lacks nothing.
     const includesUnknown = this.#isClusterInSync;

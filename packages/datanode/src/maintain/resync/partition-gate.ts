@@ -1,4 +1,4 @@
-import { assignmentAt, invalidArgument, QuorumError } from "@quorumfs/core";
+import { assignmentAt, invalidArgument, refused, unavailable } from "@quorumfs/core";
 import type { PartitionVersion } from "@quorumfs/proto";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";
 
@@ -33,8 +33,9 @@ export class PartitionGate {
         throw unavailable(`this DataNode still follows layout ${localLayout} of partition ${partition}, not ${layout}`);
       }
       if (layout < localLayout) {
-        const message = `partition ${partition} is now at layout ${localLayout}, not ${layout}; get the newer layout and ask again`;
-        throw new QuorumError({ code: "precondition_failed", message });
+        throw refused(
+          `partition ${partition} is now at layout ${localLayout}, not ${layout}; get the newer layout and ask again`,
+        );
       }
       if (!context.holds(partition))
         throw unavailable(`DataNode ${context.self ?? 0} does not hold partition ${partition}`);
@@ -52,8 +53,4 @@ export class PartitionGate {
     if (assignment) return assignment.layout;
     throw invalidArgument(`there is no partition ${partition}`);
   }
-}
-
-function unavailable(message: string): QuorumError {
-  return new QuorumError({ code: "unavailable", message });
 }

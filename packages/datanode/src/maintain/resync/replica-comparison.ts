@@ -6,8 +6,8 @@ import {
   type NodeId,
   noop,
   type PartitionId,
-  QuorumError,
   type Random,
+  unavailable,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { PartitionVersion } from "../../cluster/local-partitions.js";
@@ -176,10 +176,9 @@ export class ReplicaComparison {
     if (held > 0) conditions.fetched(held);
     this.obstacle = obstacleOf({ leftOut, damaged: missing.damaged });
     if (failed + leftOut + missing.damaged === 0) return "fetched";
-    throw new QuorumError({
-      code: "unavailable",
-      message: `${failed} records could not be fetched, ${leftOut} do not fit on the disk, ${missing.damaged} are damaged on this node`,
-    });
+    throw unavailable(
+      `${failed} records could not be fetched, ${leftOut} do not fit on the disk, ${missing.damaged} are damaged on this node`,
+    );
   }
 
   /** The partitions on which both this node and `node` vote. Moving partitions are left to the takeover. */

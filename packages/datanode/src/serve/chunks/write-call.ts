@@ -6,8 +6,9 @@ import {
   invalidArgument,
   noop,
   pieceBytesMax,
-  QuorumError,
+  type QuorumError,
   type ServedDuplex,
+  unavailable,
 } from "@quorumfs/core";
 import type { ChunkHeader, WriteChunkRequest, WriteChunkResponse } from "@quorumfs/proto";
 import type { TrafficCounts } from "../../observe/chunk-traffic.js";
@@ -251,8 +252,5 @@ export class WriteCall {
 }
 
 function stalledError(): QuorumError {
-  return new QuorumError({
-    code: "unavailable",
-    message: `the upload was cancelled because no data arrived for ${stallMs / 1000} s; send the chunk again`,
-  });
+  return unavailable(`the upload was cancelled because no data arrived for ${stallMs / 1000} s; send the chunk again`);
 }

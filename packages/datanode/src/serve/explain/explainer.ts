@@ -16,6 +16,7 @@ import {
   reasonsOf,
   type Route,
   unaryRoute,
+  unavailable,
   type Value,
   writeNeeds,
 } from "@quorumfs/core";
@@ -178,10 +179,7 @@ export class Explainer {
       });
       if (bytes) return bytes;
     }
-    throw new QuorumError({
-      code: "unavailable",
-      message: `no replica could deliver the manifest of version ${value.version.counter}`,
-    });
+    throw unavailable(`no replica could deliver the manifest of version ${value.version.counter}`);
   }
 }
 

@@ -1,5 +1,5 @@
 /** This node's change log, as readers on any DataNode see it. */
-import { type CancelSignal, type Clock, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, type Clock, unavailable } from "@quorumfs/core";
 import { type AwaitChangeLogRequest, type ReadChangeLogRequest, ReadChangeLogResponse } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
@@ -81,7 +81,6 @@ export class LocalLog {
 
   #requireLogging(feed: FeedId): void {
     if (!this.#closed && this.#isLogging(feed)) return;
-    const message = this.#closed ? "the node is stopping" : "the node does not know this change feed yet";
-    throw new QuorumError({ code: "unavailable", message });
+    throw unavailable(this.#closed ? "the node is stopping" : "the node does not know this change feed yet");
   }
 }

@@ -15,6 +15,7 @@ import {
   type Manifest,
   mayBeForgotten,
   QuorumError,
+  unavailable,
 } from "@quorumfs/core";
 import type { TagCheck } from "@quorumfs/security";
 import type { Coordinator } from "../../vote/coordinator/coordinator.js";
@@ -167,10 +168,7 @@ function missingBaseError(
 ): QuorumError {
   const file = `${bucket.name}/${path}`;
   if (!mayHaveRun) return conditionError({ intent: "put", condition, file, currentVersion });
-  return new QuorumError({
-    code: "unavailable",
-    message: `the version of ${file} that this change is based on was not found`,
-  });
+  return unavailable(`the version of ${file} that this change is based on was not found`);
 }
 
 function unknownOutcomeError({ bucket, path }: MutateRequest, cause: QuorumError): QuorumError {

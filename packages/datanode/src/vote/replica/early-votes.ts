@@ -1,4 +1,4 @@
-import { layoutNumberAt, QuorumError, type ReplicaRequest } from "@quorumfs/core";
+import { layoutNumberAt, type QuorumError, type ReplicaRequest, unavailable } from "@quorumfs/core";
 import { contentBytesOf } from "../../store/records/content-match.js";
 import type { ReplicaContext } from "./replica-context.js";
 
@@ -56,10 +56,9 @@ export class EarlyVotes {
 }
 
 function overloaded(layout: number): QuorumError {
-  const message = `too many votes are waiting for this node to learn of layout ${layout}`;
-  return new QuorumError({ code: "unavailable", message });
+  return unavailable(`too many votes are waiting for this node to learn of layout ${layout}`);
 }
 
 function unknownError(what: string): QuorumError {
-  return new QuorumError({ code: "unavailable", message: `this node does not know ${what} yet` });
+  return unavailable(`this node does not know ${what} yet`);
 }

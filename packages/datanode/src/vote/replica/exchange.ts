@@ -1,6 +1,7 @@
 import {
   type Ballot,
   type Clock,
+  denied,
   type Log,
   QuorumError,
   type ReplicaReply,
@@ -78,8 +79,5 @@ function checkOwnBallots(request: ReplicaRequest, from: number): void {
 
 function checkOwnBallot(ballot: Ballot | undefined, from: number): void {
   if (ballot === undefined || ballot.node === from) return;
-  throw new QuorumError({
-    code: "permission_denied",
-    message: `node ${from} asked for a promise on behalf of node ${ballot.node}`,
-  });
+  throw denied(`node ${from} asked for a promise on behalf of node ${ballot.node}`);
 }

@@ -1,4 +1,4 @@
-import { bucketId, QuorumError } from "@quorumfs/core";
+import { bucketId, refused, unavailable } from "@quorumfs/core";
 import type { ReplicaContext } from "./replica-context.js";
 
 export type RangeContext = Pick<ReplicaContext, "layout" | "newerLayout" | "holdsAll">;
@@ -14,7 +14,7 @@ export function checkRangeEpoch(
 ): void {
   const { bucket, epoch } = range;
   if (epoch === undefined || epoch >= (context.bucket(bucketId(bucket))?.snapshots?.epoch ?? 0)) return;
-  throw new QuorumError({ code: "precondition_failed", message: "the bucket's snapshots have changed; ask again" });
+  throw refused("the bucket's snapshots have changed; ask again");
 }
 
 /**
@@ -30,17 +30,13 @@ export async function checkRangeLayout(context: RangeContext, callerLayout: numb
   if (currentLayout() < callerLayout) await context.newerLayout(() => currentLayout() >= callerLayout);
   const localLayout = currentLayout();
   if (localLayout < callerLayout || localLayout === 0) {
-    throw new QuorumError({ code: "unavailable", message: `this DataNode does not know layout ${callerLayout} yet` });
+    throw unavailable(`this DataNode does not know layout ${callerLayout} yet`);
   }
   if (localLayout > callerLayout) {
-    throw new QuorumError({
-      code: "precondition_failed",
-      message: `this DataNode follows layout ${localLayout}, not ${callerLayout}; get the newer layout and ask again`,
-    });
+    throw refused(
+      `this DataNode follows layout ${localLayout}, not ${callerLayout}; get the newer layout and ask again`,
+    );
   }
   if (context.holdsAll) return;
-  throw new QuorumError({
-    code: "unavailable",
-    message: "this DataNode is still deleting old copies of partitions that it will hold again",
-  });
+  throw unavailable("this DataNode is still deleting old copies of partitions that it will hold again");
 }

@@ -4,7 +4,7 @@
  */
 import { readdir } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
-import { QuorumError, within } from "@quorumfs/core";
+import { unavailable, within } from "@quorumfs/core";
 import { driveOf, Drives, type MissingDrive, missingText, realPathOf, systemClock } from "@quorumfs/platform";
 
 /** Where a service stores data. */
@@ -107,8 +107,7 @@ function stateOf(path: string, drives: Drives): string {
 function requireNoRestart(missing: readonly MissingDrive[]): void {
   const drive = missing.find(({ needsRestart }) => needsRestart);
   if (!drive) return;
-  const message = `${missingText(drive)}. A container sees a drive of its host only after a restart, so it ends now`;
-  throw new QuorumError({ code: "unavailable", message });
+  throw unavailable(`${missingText(drive)}. A container sees a drive of its host only after a restart, so it ends now`);
 }
 
 function unnoted(path: string): [event: string, reason: string] {

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { type Log, QuorumError } from "@quorumfs/core";
+import { invalidArgument, type Log, type QuorumError } from "@quorumfs/core";
 import { DiskKey, doubledFile, type PrivateFile } from "@quorumfs/platform";
 import type { AuthorityFiles } from "../supernode-tls.js";
 
@@ -65,8 +65,5 @@ function checkAuthority(directory: string, chain: string, key: string): void {
 }
 
 function unusableAuthority(directory: string, reason: string): QuorumError {
-  return new QuorumError({
-    code: "invalid_argument",
-    message: `the authority in ${directory} cannot be used: ${reason}`,
-  });
+  return invalidArgument(`the authority in ${directory} cannot be used: ${reason}`);
 }

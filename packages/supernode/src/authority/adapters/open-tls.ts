@@ -7,8 +7,8 @@ import {
   invalidArgument,
   isWildcard,
   type Log,
-  QuorumError,
   type Random,
+  unavailable,
 } from "@quorumfs/core";
 import { type DiskKey, doubledFile, privateFile, type PrivateFile } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -91,8 +91,7 @@ async function refuseEndedAuthority(files: AuthorityFiles, wallMs: number): Prom
   const stored = await files.read();
   const ending = stored && authorityEnding({ expiresAtMs: validityOf(stored.own.chain).toMs, wallMs });
   if (ending?.stage !== "ended") return;
-  const message = `${files.directory}: ${ending.message}; ${ending.advice}, or correct this machine's clock`;
-  throw new QuorumError({ code: "unavailable", message });
+  throw unavailable(`${files.directory}: ${ending.message}; ${ending.advice}, or correct this machine's clock`);
 }
 
 /** Writes the first administrator's login to a file that only its owner can read. */

@@ -1,6 +1,6 @@
 /** Checks whether the cluster has recovered, using both its own status and probe writes. */
 import type { NodeChange, NodeInfo, QuorumFs } from "@quorumfs/client";
-import { type Clock, QuorumError, unrepairedCount } from "@quorumfs/core";
+import { type Clock, QuorumError, unavailable, unrepairedCount } from "@quorumfs/core";
 import type { Progress } from "../progress.js";
 
 const pollIntervalMs = 250;
@@ -152,7 +152,7 @@ export class ClusterHealth {
       }
       const { change } = await this.#client.layout.show({ timeoutMs: callTimeoutMs });
       if (change === undefined || change.endedAt !== undefined) return true;
-      throw notYetError(change.obstacles.join("; ") || "it reports no obstacle");
+      throw unavailable(change.obstacles.join("; ") || "it reports no obstacle");
     };
     await this.until("the layout change has finished", isDone, layoutTimeoutMs);
   }
@@ -162,7 +162,7 @@ export class ClusterHealth {
     const nodes = await this.nodes();
     const isUp = (address: string) => nodes.some((node) => node.address === address && node.state === "up");
     const downAddresses = addresses.filter((address) => !isUp(address));
-    if (downAddresses.length > 0) throw notYetError(`the DataNodes at ${downAddresses.join(", ")} are not up`);
+    if (downAddresses.length > 0) throw unavailable(`the DataNodes at ${downAddresses.join(", ")} are not up`);
     return true;
   }
 
@@ -177,14 +177,14 @@ export class ClusterHealth {
       const coding = load?.coding;
       if (coding && (coding.scanning || coding.degraded.length > 0)) {
         const { scanning, degraded, obstacle } = coding;
-        throw notYetError(
+        throw unavailable(
           `node ${id} has not finished with its shards: ${JSON.stringify({ scanning, degraded, obstacle })}`,
         );
       }
       const sync = load?.sync;
       if (!sync || (sync.state === "in_sync" && sync.joiningPartitions === 0)) continue;
       const { state, behindRecords, behindChunks, joiningPartitions, obstacle = "" } = sync;
-      throw notYetError(
+      throw unavailable(
         `node ${id} is ${state}, ${behindRecords} records and ${behindChunks} chunks behind, ` +
           `joining ${joiningPartitions} partitions ${obstacle}`,
       );
@@ -194,7 +194,7 @@ export class ClusterHealth {
     await this.pause(pollIntervalMs);
     const stillBehind = [...(await this.#underReplicatedFiles())].filter((entry) => behindAtFirst.has(entry));
     if (stillBehind.length > 0)
-      throw notYetError(`${stillBehind.length} files are behind, such as ${stillBehind.slice(0, 3).join("; ")}`);
+      throw unavailable(`${stillBehind.length} files are behind, such as ${stillBehind.slice(0, 3).join("; ")}`);
     return true;
   }
 
@@ -210,7 +210,7 @@ export class ClusterHealth {
       }
     }
     const unreachable = query.summary?.unreachable ?? [];
-    if (unreachable.length > 0) throw notYetError(`DataNodes ${unreachable.join(", ")} did not answer`);
+    if (unreachable.length > 0) throw unavailable(`DataNodes ${unreachable.join(", ")} did not answer`);
     return descriptions;
   }
 
@@ -226,7 +226,7 @@ export class ClusterHealth {
         bytesPerSecond: scrubBytesPerSecond,
       });
       const failedNodes = startResults.filter(({ error }) => error !== undefined).map(({ node }) => node);
-      if (failedNodes.length > 0) throw notYetError(`the scrub did not start on DataNodes ${failedNodes.join(", ")}`);
+      if (failedNodes.length > 0) throw unavailable(`the scrub did not start on DataNodes ${failedNodes.join(", ")}`);
       return true;
     });
     let lastDamageSummary = "";
@@ -242,11 +242,7 @@ export class ClusterHealth {
       if (damageSummary !== lastDamageSummary)
         [lastDamageSummary, unchangedSinceMs] = [damageSummary, this.#clock.nowMs()];
       if (this.#clock.nowMs() - unchangedSinceMs > scrubSettleMs) return true;
-      throw notYetError(damageSummary);
+      throw unavailable(damageSummary);
     });
   }
-}
-
-function notYetError(message: string): QuorumError {
-  return new QuorumError({ code: "unavailable", message });
 }

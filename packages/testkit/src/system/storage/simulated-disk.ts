@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { type Disk, QuorumError, type Table, type TableRange, type TableWrite } from "@quorumfs/core";
+import { type Disk, type QuorumError, type Table, type TableRange, type TableWrite, unavailable } from "@quorumfs/core";
 import type { SimulatedProcess } from "../world/simulated-process.js";
 import type { Rows } from "./rows.js";
 import { textOf } from "./rows.js";
@@ -55,7 +55,7 @@ export class SimulatedDisk implements Disk {
     for (const { key } of writes) {
       if (key.length === 0 || key.length > keyBytesMax) throw new RangeError(`a key has 1 to ${keyBytesMax} bytes`);
     }
-    if (this.#closed) return Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }));
+    if (this.#closed) return Promise.reject(unavailable("the store is closed"));
     if (this.#failure) return Promise.reject(this.#failure);
     const rowWrites = writes.map(({ table, key, value }) => ({
       table: table.name,
@@ -125,10 +125,9 @@ export class SimulatedDisk implements Disk {
   /** Fails a group, leaving an unknown part of it on disk. */
   #fail(group: CommitGroup): void {
     this.#persistPrefixOf(group);
-    this.#failure = new QuorumError({
-      code: "unavailable",
-      message: "the disk refused a write (EIO); the process acknowledges nothing more until it is restarted",
-    });
+    this.#failure = unavailable(
+      "the disk refused a write (EIO); the process acknowledges nothing more until it is restarted",
+    );
     this.#syncingGroup = undefined;
     for (const failedGroup of [group, this.#nextGroup]) failedGroup?.reject(this.#failure);
     this.#nextGroup = undefined;

@@ -6,7 +6,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
 import { fileURLToPath } from "node:url";
-import { assert, QuorumError } from "@quorumfs/core";
+import { assert, QuorumError, refused } from "@quorumfs/core";
 import type { Running } from "@quorumfs/service/process";
 import { thisMachine } from "../../adapters/machine.js";
 
@@ -59,8 +59,7 @@ export async function playIsolated<Config extends Seeded>(
 async function runIsolated(script: URL, config: Seeded): Promise<void> {
   const why = whyNoNamespaces();
   if (why !== undefined) {
-    const message = `this run needs network namespaces and nftables: ${why}`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`this run needs network namespaces and nftables: ${why}`);
   }
   const machine = thisMachine();
   try {
