@@ -118,7 +118,8 @@ describe("health", () => {
     let fault = "it has stopped answering";
     const state = {
       members: [{ id: 2, address: "n2:7001", role: "active" }],
-      ...{ healthOf: () => "down", setWait: noop, faultOf: () => fault, clearFault: () => (fault = undefined) },
+      healthOf: () => "down",
+      observations: { setWait: noop, faultOf: () => fault, clearFault: () => (fault = undefined) },
     };
     const stopping = new AbortController();
     const watching = new SilentNodes({
