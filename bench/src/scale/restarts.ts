@@ -70,9 +70,12 @@ async function measureRealStart(chunks: number) {
   return { counting, start: await restart() };
 }
 
-async function writeStore(directory: string, { tables, shelves }: ReturnType<typeof generatePhotos>): Promise<void> {
-  for (const [shelf, places] of shelves) {
-    mkdirSync(join(directory, "chunks", shelf), { recursive: true });
+async function writeStore(
+  directory: string,
+  { tables, subdirectories }: ReturnType<typeof generatePhotos>,
+): Promise<void> {
+  for (const [subdirectory, places] of subdirectories) {
+    mkdirSync(join(directory, "chunks", subdirectory), { recursive: true });
     // Links are made several times faster than files.
     const [first = "", ...others] = places().map((place) => join(directory, "chunks", place));
     writeFileSync(first, "");

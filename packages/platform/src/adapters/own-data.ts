@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { invalidArgument } from "@quorumfs/core";
 import { isNodeError } from "./local-error.js";
 
-/** Of one directory, the last by name. A large disk has thousands of shelves, and new chunks go to the last. */
+/** Of one directory, the last by name. A large disk has thousands of subdirectories, and new chunks go to the last. */
 const entriesMax = 64;
 /** Other files are replaced as a whole, so it is enough that they can be read. */
 const writtenInPlace = /^(lock|journal-\d|.*\.mdb)$/i;

@@ -1,14 +1,14 @@
 /**
  * The ContentFiles port on a directory:
  *
- *     000000/, 000001/, ...   the files, in directories ("shelves") that fill up in turn
+ *     000000/, 000001/, ...   the files, in subdirectories that fill up in turn
  *     drafts/                 the file that is being rewritten; emptied at each start
  *     quarantine/             damaged files, kept for inspection
  *     has-links/              empty and unused; 0.9.0 makes it
  *
  * A file is written under its final name, since a rename would cost another commit of the file system's journal. It is
- * published once it and its shelf are synced, and is not listed until then. So a crash can leave an incomplete file,
- * but only at a place that no caller has been told.
+ * published once it and its subdirectory are synced, and is not listed until then. So a crash can leave an incomplete
+ * file, but only at a place that no caller has been told.
  */
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
@@ -31,7 +31,12 @@ import { filesOfEntries, linkedFileSystem } from "../content/linked-file-system.
 import { OpenFiles } from "../content/open-files.js";
 import { Quarantine, quarantineBytesMax } from "../content/quarantine.js";
 import { Rewriter } from "../content/rewriter.js";
-import { shelfFilesMax, shelfNameOf, shelfNumberOf, Shelves } from "../content/shelves.js";
+import {
+  subdirectoryFilesMax,
+  subdirectoryNameOf,
+  subdirectoryNumberOf,
+  Subdirectories,
+} from "../content/subdirectories.js";
 import { exhaustionOf, isMissing, systemCodeOf } from "../content/system-error.js";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import { encryptedFileSystem } from "../encryption/encrypted-file-system.js";
@@ -56,8 +61,8 @@ const placePattern = /^(\d{6,12})\/[0-9a-f]{1,64}$/;
 export interface ContentFilesOptions extends SpaceWatchOptions {
   /** Created if missing. Only one process may use it at a time, and it must be on a single volume. */
   readonly directory: string;
-  /** Files per shelf. Default: 4,096. */
-  readonly shelfFilesMax?: number;
+  /** Files per subdirectory. Default: 4,096. */
+  readonly subdirectoryFilesMax?: number;
   /** How many files stay open after a read. Default: 256. */
   readonly openFilesMax?: number;
   /** Maximum number of concurrent file syncs. Default: two thirds of the threads for chunks. */
@@ -86,7 +91,7 @@ export function openContentFiles(options: ContentFilesOptions): ContentFiles & R
     mkdirSync(`${directory}/quarantine`, { recursive: true });
     mkdirSync(`${directory}/drafts`, { recursive: true });
     for (const name of readdirSync(`${directory}/drafts`)) rmSync(`${directory}/drafts/${name}`, { recursive: true });
-    const newest = newestShelf(directory);
+    const newest = newestSubdirectory(directory);
     syncDirectory(directory);
     syncDirectory(dirname(directory));
     return new DirectoryContentFiles({ ...options, directory, newest, unlock });
@@ -105,27 +110,30 @@ function realFileSystem({ directIo = true, mayBlock = false }: ContentFilesOptio
   return mayBlock ? withBlockingOpens(fileSystem, new BlockingCalls()) : fileSystem;
 }
 
-function newestShelf(directory: string): { readonly number: number; readonly names: readonly string[] } {
+function newestSubdirectory(directory: string): { readonly number: number; readonly names: readonly string[] } {
   const numbers = readdirSync(directory)
-    .map(shelfNumberOf)
+    .map(subdirectoryNumberOf)
     .filter((number) => number !== undefined);
   const newest = Math.max(0, ...numbers);
   return {
     number: newest,
-    names: numbers.length === 0 ? [] : filesOfEntries(readdirSync(`${directory}/${shelfNameOf(newest)}`)),
+    names: numbers.length === 0 ? [] : filesOfEntries(readdirSync(`${directory}/${subdirectoryNameOf(newest)}`)),
   };
 }
 
 class DirectoryContentFiles implements ContentFiles, Rewritable {
   published = 0;
   readonly allocate = alignedBuffer;
-  readonly shelves = { names: () => this.#shelfNames(), list: (shelf: string) => this.#placesIn(shelf) };
+  readonly shelves = {
+    names: () => this.#subdirectoryNames(),
+    list: (subdirectory: string) => this.#placesIn(subdirectory),
+  };
   readonly links: ContentLinks;
   readonly space: ContentFiles["space"];
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #trust = new DiskTrust();
-  readonly #shelves: Shelves;
+  readonly #subdirectories: Subdirectories;
   readonly #syncs: Semaphore;
   readonly #openFiles: OpenFiles;
   readonly #uncachedFiles: OpenFiles;
@@ -140,7 +148,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   constructor(
     options: ContentFilesOptions & {
-      readonly newest: ReturnType<typeof newestShelf>;
+      readonly newest: ReturnType<typeof newestSubdirectory>;
       readonly unlock: () => void;
     },
   ) {
@@ -149,7 +157,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     const trust = this.#trust;
     const encryptedFiles =
       keys && encryptedFileSystem({ fileSystem: plainFiles, keys, newSalt: () => randomBytes(saltBytes) });
-    // The rewriter may have passed the shelf of a new link, which would then keep a key that is about to be dropped.
+    // The rewriter may have passed a new link's directory, and the link would keep a key that is about to be dropped.
     const mayLink = async (path: string) => !(await encryptedFiles?.isOutdated(path));
     const fileSystem = linkedFileSystem(encryptedFiles ?? plainFiles, { mayLink });
     this.links = {
@@ -161,11 +169,11 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     this.#fileSystem = fileSystem;
     this.space = watchedSpace(directory, (path) => fileSystem.space(path), options);
     this.#unlock = unlock;
-    this.#shelves = new Shelves({
+    this.#subdirectories = new Subdirectories({
       directory,
       fileSystem,
       trust,
-      filesMax: options.shelfFilesMax ?? shelfFilesMax,
+      filesMax: options.subdirectoryFilesMax ?? subdirectoryFilesMax,
       newest,
     });
     this.#syncs = new Semaphore({ unitsMax: options.syncsMax ?? syncsMaxDefault });
@@ -187,9 +195,10 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       new Rewriter({
         trust,
         draft: `${directory}/drafts/rewritten`,
-        directories: async () => [...(await this.#shelfNames()), "quarantine"].map((name) => `${directory}/${name}`),
+        directories: async () =>
+          [...(await this.#subdirectoryNames()), "quarantine"].map((name) => `${directory}/${name}`),
         fileSystem: encryptedFiles,
-        isBeingWritten: (path) => this.#shelves.isDraft(path),
+        isBeingWritten: (path) => this.#subdirectories.isDraft(path),
         onReplaced: (path) => this.#closeCached(path),
       });
   }
@@ -206,7 +215,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
       fileSystem: this.#fileSystem,
       trust: this.#trust,
       syncs: this.#syncs,
-      shelves: this.#shelves,
+      subdirectories: this.#subdirectories,
       checkOpen: () => this.#checkOpen(),
       onEnd: (ended, how) => {
         this.#drafts.delete(ended);
@@ -272,7 +281,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
 
   remove(places: readonly string[]): Promise<void> {
     return this.#track(async () => {
-      const shelves = new Set<number>();
+      const subdirectories = new Set<number>();
       for (const place of places) {
         const path = this.#pathOf(place);
         if (path === undefined) continue;
@@ -282,9 +291,9 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
           }),
         );
         await this.#closeCached(path);
-        shelves.add(shelfOf(place));
+        subdirectories.add(subdirectoryOf(place));
       }
-      await this.#shelves.removeEmpty(shelves);
+      await this.#subdirectories.removeEmpty(subdirectories);
     });
   }
 
@@ -298,12 +307,12 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
         throw exhaustionOf(error) ?? QuorumError.from(error);
       }
       await this.#closeCached(path);
-      await this.#shelves.removeEmpty([shelfOf(place)]);
+      await this.#subdirectories.removeEmpty([subdirectoryOf(place)]);
     });
   }
 
   async *list(): AsyncGenerator<string, void, undefined> {
-    for (const shelf of await this.#shelfNames()) yield* await this.#placesIn(shelf);
+    for (const subdirectory of await this.#subdirectoryNames()) yield* await this.#placesIn(subdirectory);
   }
 
   async rewriteSome(sharersOf: (place: string) => readonly string[] = () => []): Promise<RewriteStep | undefined> {
@@ -321,7 +330,7 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     await Promise.all([...this.#drafts].map((draft) => draft.discard()));
     if (this.#runningCalls > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
     await Promise.all([this.#openFiles.close(), this.#uncachedFiles.close()]);
-    await this.#shelves.close();
+    await this.#subdirectories.close();
     this.#unlock();
   }
 
@@ -364,21 +373,21 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     await (this.#rewriter ? this.#rewriter.whileRemoving(path, action) : action());
   }
 
-  async #shelfNames(): Promise<readonly string[]> {
+  async #subdirectoryNames(): Promise<readonly string[]> {
     const names = await this.#namesIn(this.#directory);
-    return names.filter((name) => shelfNumberOf(name) !== undefined).sort();
+    return names.filter((name) => subdirectoryNumberOf(name) !== undefined).sort();
   }
 
-  /** Also removes the shelf if a crash has left it empty. */
-  async #placesIn(shelf: string): Promise<readonly string[]> {
-    const number = shelfNumberOf(shelf);
+  /** Also removes the subdirectory if a crash has left it empty. */
+  async #placesIn(subdirectory: string): Promise<readonly string[]> {
+    const number = subdirectoryNumberOf(subdirectory);
     if (number === undefined) return [];
-    const path = `${this.#directory}/${shelf}`;
+    const path = `${this.#directory}/${subdirectory}`;
     const names = await this.#namesIn(path);
-    if (names.length === 0) await this.#track(() => this.#shelves.removeEmpty([number]));
+    if (names.length === 0) await this.#track(() => this.#subdirectories.removeEmpty([number]));
     return names
-      .filter((name) => namePattern.test(name) && !this.#shelves.isDraft(`${path}/${name}`))
-      .map((name) => `${shelf}/${name}`);
+      .filter((name) => namePattern.test(name) && !this.#subdirectories.isDraft(`${path}/${name}`))
+      .map((name) => `${subdirectory}/${name}`);
   }
 
   async #namesIn(directory: string): Promise<readonly string[]> {
@@ -390,13 +399,13 @@ class DirectoryContentFiles implements ContentFiles, Rewritable {
     }
   }
 
-  /** Returns undefined for a malformed place (`shelf/name`), which may come from a damaged store. */
+  /** Returns undefined for a malformed place (`subdirectory/name`), which may come from a damaged store. */
   #pathOf(place: string): string | undefined {
     return placePattern.test(place) ? `${this.#directory}/${place}` : undefined;
   }
 }
 
-function shelfOf(place: string): number {
+function subdirectoryOf(place: string): number {
   return Number(placePattern.exec(place)?.[1]);
 }
 

@@ -1,7 +1,7 @@
 import { assert, type ContentDraft, noop, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
 import { closeUnwatched, done, type FileSystem, lengthOf, type OpenFile } from "./file-system.js";
-import type { Shelves, Slot } from "./shelves.js";
+import type { Subdirectories, Slot } from "./subdirectories.js";
 
 export interface FileDraftOptions {
   readonly name: string;
@@ -11,7 +11,7 @@ export interface FileDraftOptions {
   readonly trust: DiskTrust;
   /** Files are synced concurrently, so that the file system's journal can batch them, but only this many. */
   readonly syncs: Semaphore;
-  readonly shelves: Shelves;
+  readonly subdirectories: Subdirectories;
   /** @throws QuorumError once the content files are closed */
   readonly checkOpen: () => void;
   readonly onEnd: (draft: FileDraft, how: "published" | "discarded") => void;
@@ -20,7 +20,7 @@ export interface FileDraftOptions {
 interface CreatedFile {
   readonly file: OpenFile;
   readonly slot: Slot;
-  /** The number of its entry in the shelf. */
+  /** The number of its entry in the subdirectory. */
   readonly entry: number;
 }
 
@@ -81,7 +81,7 @@ export class FileDraft implements ContentDraft {
   }
 
   async #publish(): Promise<string> {
-    const { trust, syncs, shelves, onEnd } = this.#options;
+    const { trust, syncs, subdirectories, onEnd } = this.#options;
     this.#enter("publishing");
     try {
       const { file, slot, entry } = (this.#created ??= await this.#create());
@@ -95,9 +95,9 @@ export class FileDraft implements ContentDraft {
       }
       // On ext4, the file's sync has committed its entry too, so this finds nothing left to write. Side by side, the
       // two would take a commit of the file system's journal each.
-      await slot.shelf.syncUpTo(entry);
+      await slot.subdirectory.syncUpTo(entry);
       closeUnwatched(file);
-      await shelves.release(slot);
+      await subdirectories.release(slot);
       onEnd(this, "published");
       return slot.place;
     } catch (error) {
@@ -109,14 +109,14 @@ export class FileDraft implements ContentDraft {
   }
 
   async #create(): Promise<CreatedFile> {
-    const { create, shelves, name } = this.#options;
-    const slot = await shelves.reserve(name);
+    const { create, subdirectories, name } = this.#options;
+    const slot = await subdirectories.reserve(name);
     try {
-      await slot.shelf.open();
+      await slot.subdirectory.open();
       const file = await create(slot.path);
-      return { file, slot, entry: slot.shelf.countEntry() };
+      return { file, slot, entry: slot.subdirectory.countEntry() };
     } catch (error) {
-      await shelves.release(slot);
+      await subdirectories.release(slot);
       throw error;
     }
   }
@@ -135,13 +135,13 @@ export class FileDraft implements ContentDraft {
   }
 
   async #drop(): Promise<void> {
-    const { fileSystem, shelves, onEnd } = this.#options;
+    const { fileSystem, subdirectories, onEnd } = this.#options;
     if (this.#created) {
       const { file, slot } = this.#created;
       await file.close().catch(noop);
       // If this fails, the file stays, as it would after a crash.
       await fileSystem.unlink(slot.path).catch(noop);
-      await shelves.release(slot);
+      await subdirectories.release(slot);
     }
     onEnd(this, "discarded");
   }

@@ -16,9 +16,9 @@ contentContract("directory", async () => {
   return { open: () => openContentFiles({ directory: directory.path }), remove: () => directory.remove() };
 });
 
-contentContract("directory with tiny shelves", async () => {
+contentContract("directory with tiny subdirectories", async () => {
   const directory = await temporaryDirectory("quorumfs-");
-  const options = { directory: directory.path, shelfFilesMax: 3, openFilesMax: 2 };
+  const options = { directory: directory.path, subdirectoryFilesMax: 3, openFilesMax: 2 };
   return { open: () => openContentFiles(options), remove: () => directory.remove() };
 });
 
@@ -134,7 +134,7 @@ describe("content files in a directory", () => {
   });
 
   test("a directory stays for a slow draft while newer ones fill up, and is synced for it", async () => {
-    const { directory, files, fileSystem } = await opened({ shelfFilesMax: 1 });
+    const { directory, files, fileSystem } = await opened({ subdirectoryFilesMax: 1 });
     const overtake = async () => {
       await publish(files, "bb");
       expect(await placesOf(files)).toEqual(["000001/bb"]);
@@ -185,16 +185,16 @@ describe("content files in a directory", () => {
 
   test("numbered directories are filled one after another, even across reopening, and are removed when empty", async () => {
     const directory = await temporaryDirectory("quorumfs-");
-    const first = await opened({ in: directory, shelfFilesMax: 4 });
+    const first = await opened({ in: directory, subdirectoryFilesMax: 4 });
     const places: string[] = [];
     for (let index = 0; index < 10; index += 1) places.push(await publish(first.files, hex(index)));
     expect(places.map((place) => place.slice(0, 6)).join(" ")).toBe(
-      [0, 0, 0, 0, 1, 1, 1, 1, 2, 2].map((shelf) => `00000${shelf}`).join(" "),
+      [0, 0, 0, 0, 1, 1, 1, 1, 2, 2].map((number) => `00000${number}`).join(" "),
     );
     await first.files.remove(places.slice(4, 8));
     expect((await readdir(directory.path)).filter((name) => /^\d/.test(name)).sort()).toEqual(["000000", "000002"]);
     await first.files.close();
-    const second = openContentFiles({ directory: directory.path, shelfFilesMax: 4 });
+    const second = openContentFiles({ directory: directory.path, subdirectoryFilesMax: 4 });
     const more = [await publish(second, "a0"), await publish(second, "a1"), await publish(second, "a2")];
     expect(more.map((place) => place.slice(0, 6))).toEqual(["000002", "000002", "000003"]);
     await second.close();
@@ -273,7 +273,7 @@ describe("content files in a directory", () => {
   });
 
   test("concurrent reads and removals of the same files are safe", async () => {
-    const { files } = await opened({ openFilesMax: 3, shelfFilesMax: 8 });
+    const { files } = await opened({ openFilesMax: 3, subdirectoryFilesMax: 8 });
     const names = Array.from({ length: 40 }, (_, index) => hex(index));
     const places = await Promise.all(names.map((name) => publish(files, name, Buffer.from(name))));
     const read = async (place: string): Promise<void> => {
@@ -347,7 +347,7 @@ describe("content files in a directory", () => {
     ["create", "EMFILE", undefined],
     ["makeDirectory", "ENOSPC", undefined],
   ] as const)("reports %s failing with %s as resource_exhausted, and recovers", async (operation, code, keys) => {
-    const { files, fileSystem } = await opened({ shelfFilesMax: 1, keys });
+    const { files, fileSystem } = await opened({ subdirectoryFilesMax: 1, keys });
     await publish(files, "aa", Buffer.from("x"));
     fileSystem.failWhen((step) => (step.operation === operation ? code : undefined));
     const draft = files.create("bb");

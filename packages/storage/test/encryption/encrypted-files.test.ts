@@ -68,7 +68,7 @@ describe("encrypted content files", () => {
 
   test("plaintext files, even quarantined ones, are encrypted in place across a restart", async () => {
     const directory = await temporaryDirectory("quorumfs-");
-    const plain = openContentFiles({ directory: directory.path, shelfFilesMax: 3 });
+    const plain = openContentFiles({ directory: directory.path, subdirectoryFilesMax: 3 });
     const places: string[] = [];
     for (const index of sizes.keys()) places.push(await publish(plain, hex(index), contentAt(index)));
     const bad = await publish(plain, "bad", Buffer.from(`${secret}, damaged`));

@@ -25,11 +25,11 @@ export async function flipBit(path: string, bit: number): Promise<void> {
 /** The chunk files of a node, including those that are being written, largest first. */
 export async function chunkFiles(nodeDirectory: string): Promise<string[]> {
   const chunks = join(nodeDirectory, "chunks");
-  const shelves = (await readdir(chunks)).filter((name) => /^\d+$/.test(name));
+  const subdirectories = (await readdir(chunks)).filter((name) => /^\d+$/.test(name));
   const found: { path: string; size: number }[] = [];
-  for (const shelf of shelves) {
-    for (const name of await readdir(join(chunks, shelf))) {
-      const path = join(chunks, shelf, name);
+  for (const subdirectory of subdirectories) {
+    for (const name of await readdir(join(chunks, subdirectory))) {
+      const path = join(chunks, subdirectory, name);
       found.push({ path, size: (await stat(path)).size });
     }
   }

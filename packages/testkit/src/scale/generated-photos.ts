@@ -19,7 +19,7 @@ import { encodeManifest } from "@quorumfs/rpc";
 import type { GeneratedTable } from "../system/storage/generated-rows.js";
 
 export const photoBytes = 200 * 1024;
-const filesPerShelf = 4096;
+const filesPerSubdirectory = 4096;
 
 const version: Ballot = { counter: 1, node: nodeId(1), incarnation: 1 };
 const noBytes = Buffer.alloc(0);
@@ -27,8 +27,8 @@ const etag = new Uint8Array(32);
 
 export interface GeneratedPhotos {
   readonly tables: ReadonlyMap<string, GeneratedTable>;
-  /** Lists the places of each shelf. */
-  readonly shelves: ReadonlyMap<string, () => readonly string[]>;
+  /** Lists the places of each subdirectory. */
+  readonly subdirectories: ReadonlyMap<string, () => readonly string[]>;
 }
 
 /** @param count at most two million */
@@ -62,12 +62,12 @@ export function generatePhotos(bucket: BucketId, count: number, partitions?: num
       () => noBytes,
     ),
   };
-  const shelves = new Map<string, () => readonly string[]>();
-  for (let first = 0; first < count; first += filesPerShelf) {
-    const length = Math.min(filesPerShelf, count - first);
-    shelves.set(shelfOf(first), () => Array.from({ length }, (_, at) => placeOf(first + at)));
+  const subdirectories = new Map<string, () => readonly string[]>();
+  for (let first = 0; first < count; first += filesPerSubdirectory) {
+    const length = Math.min(filesPerSubdirectory, count - first);
+    subdirectories.set(subdirectoryOf(first), () => Array.from({ length }, (_, at) => placeOf(first + at)));
   }
-  return { tables: new Map(Object.entries(tables)), shelves };
+  return { tables: new Map(Object.entries(tables)), subdirectories };
 }
 
 function uploadOf(photo: number): Buffer {
@@ -76,12 +76,12 @@ function uploadOf(photo: number): Buffer {
   return upload;
 }
 
-function shelfOf(photo: number): string {
-  return String(Math.floor(photo / filesPerShelf)).padStart(6, "0");
+function subdirectoryOf(photo: number): string {
+  return String(Math.floor(photo / filesPerSubdirectory)).padStart(6, "0");
 }
 
 function placeOf(photo: number): string {
-  return `${shelfOf(photo)}/${photo.toString(16).padStart(64, "0")}`;
+  return `${subdirectoryOf(photo)}/${photo.toString(16).padStart(64, "0")}`;
 }
 
 function recordOf(key: ReturnType<typeof recordKey>, upload: Uint8Array): Buffer {

@@ -12,7 +12,7 @@ const pollMs = 100;
 const afterwardsMs = 15_000;
 const accessesPerSample = 16_384;
 
-/** The comparison of the older shelves goes on at a fixed pace, so it would only dilute the count. */
+/** The comparison of the older subdirectories goes on at a fixed pace, so it would only dilute the count. */
 const pacedSources = new Set(["files", "chunk-places"]);
 
 export interface RestartCost {
@@ -68,7 +68,11 @@ async function fill(
   const { world, dataNodes } = cluster;
   const [first, ...others] = dataNodes;
   assert(first !== undefined, "the cluster has nodes");
-  const { tables, shelves } = generatePhotos(bucketId((await client.buckets.create("box")).id), chunks, partitions);
+  const { tables, subdirectories } = generatePhotos(
+    bucketId((await client.buckets.create("box")).id),
+    chunks,
+    partitions,
+  );
   await untilInSync(cluster, client);
   // Digests count only in the run after the one that stored them, so all nodes must start equally often.
   for (const node of dataNodes) await node.stop();
@@ -77,8 +81,8 @@ async function fill(
   for (const node of others) await node.stop();
   for (const { volume } of dataNodes) {
     for (const [name, table] of tables) volume.tables.set(name, new GeneratedRows(table, new Rows()));
-    volume.generatedShelves = shelves;
-    volume.published = shelves.size;
+    volume.generatedSubdirectories = subdirectories;
+    volume.published = subdirectories.size;
   }
   const summaries = ["chunk-summary", "digests"];
   for (const name of summaries) first.volume.tables.delete(name);

@@ -30,11 +30,11 @@ interface OwnDirectories {
   readonly logs?: string | undefined;
 }
 
-/** For each name: the part to which all of it belongs, or the rules for what is in it. A `shelf` holds chunks. */
-type Rules = readonly (readonly [name: RegExp, rule: Part | "shelf" | Rules])[];
+/** For each name: the part to which all of it belongs, or the rules for what is in it. */
+type Rules = readonly (readonly [name: RegExp, rule: Part | "chunks/N" | Rules])[];
 
 const chunkRules: Rules = [
-  [/^\d+$/, "shelf"],
+  [/^\d+$/, "chunks/N"],
   [/^drafts$/, "uploads"],
   [/^quarantine$/, "setAside"],
 ];
@@ -69,7 +69,7 @@ export async function measureVolumes({ data, logs }: OwnDirectories): Promise<Vo
     volumes.set(stats.dev, volume);
     if (volume !== parent) volume.paths.push(path);
     const inode = String(stats.ino);
-    if (rule === "shelf") volume.entries.push({ inode, part: "records", bytes: Number(stats.blocks) * sectorBytes });
+    if (rule === "chunks/N") volume.entries.push({ inode, part: "records", bytes: Number(stats.blocks) * sectorBytes });
     else if (typeof rule === "string") volume.entries.push({ inode, part: rule, bytes: await bytesIn(path, stat) });
     else {
       for (const name of await namesIn(path)) {

@@ -20,17 +20,19 @@ const accessMs = { min: 0.01, max: 0.2 };
  * published is either complete or absent, other drafts are gone, and recent removals may be undone.
  */
 export class SimulatedContentFiles implements ContentFiles {
-  /** Each published file has a shelf of its own. */
+  /** Each published file has a subdirectory of its own. */
   readonly shelves: ContentShelves = {
     names: async () => {
       await this.#simulateAccessDelay();
-      const { files, generatedShelves } = this.#volume;
+      const { files, generatedSubdirectories } = this.#volume;
       const names = [...files.keys()].map((place) => place.slice(0, place.indexOf("/")));
-      return [...new Set([...generatedShelves.keys(), ...names])].sort();
+      return [...new Set([...generatedSubdirectories.keys(), ...names])].sort();
     },
-    list: async (shelf) => {
-      const { files, generatedShelves } = this.#volume;
-      const places = generatedShelves.get(shelf)?.() ?? [...files.keys()].filter((one) => one.startsWith(`${shelf}/`));
+    list: async (subdirectory) => {
+      const { files, generatedSubdirectories } = this.#volume;
+      const places =
+        generatedSubdirectories.get(subdirectory)?.() ??
+        [...files.keys()].filter((one) => one.startsWith(`${subdirectory}/`));
       for (const _ of places) this.#volume.onAccess?.("files");
       return places;
     },
@@ -147,7 +149,8 @@ export class SimulatedContentFiles implements ContentFiles {
 
   async *list(): AsyncGenerator<string, void, undefined> {
     await this.#simulateAccessDelay();
-    for (const shelf of this.#volume.generatedShelves.keys()) yield* await this.shelves.list(shelf);
+    for (const subdirectory of this.#volume.generatedSubdirectories.keys())
+      yield* await this.shelves.list(subdirectory);
     yield* [...this.#volume.files.keys()];
   }
 

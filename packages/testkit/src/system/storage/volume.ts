@@ -33,8 +33,8 @@ export class Volume {
   files = new Map<string, Buffer>();
   /** By the content of a file that is linked, or has been the source of a link. */
   readonly heads = new WeakMap<Buffer, SharedHead>();
-  /** Lists, by shelf, files that have only a name. */
-  generatedShelves: ReadonlyMap<string, () => readonly string[]> = new Map();
+  /** Lists, by subdirectory, files that have only a name. */
+  generatedSubdirectories: ReadonlyMap<string, () => readonly string[]> = new Map();
   /** Called with its table for each row that is read or written, and with "files" for each name that is listed. */
   onAccess: ((source: string) => void) | undefined;
   /** Removed files, which a crash may bring back. */

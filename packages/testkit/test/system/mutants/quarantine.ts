@@ -64,7 +64,7 @@ export const mutants: readonly Mutant[] = [
     failure: /copies are missing/,
   },
   {
-    rule: "a start looks for missing shelves",
+    rule: "a start looks for missing subdirectories",
     story: "without its chunk files",
     file: "datanode/src/store/chunks/quarantine/inventory.ts",
     find: "this.#lostIn(gap, new Set())",

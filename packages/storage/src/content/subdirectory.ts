@@ -2,7 +2,7 @@ import { assert, noop } from "@quorumfs/core";
 import type { DiskTrust } from "./disk-trust.js";
 import type { OpenDirectory } from "./file-system.js";
 
-export interface ShelfOptions {
+export interface SubdirectoryOptions {
   readonly number: number;
   readonly path: string;
   /** The files that it has already. */
@@ -13,14 +13,14 @@ export interface ShelfOptions {
 }
 
 /** A directory that files are being written to. One fsync serves all files that were created before it began. */
-export class Shelf {
+export class Subdirectory {
   readonly number: number;
   readonly path: string;
   /** Every name that it has had. */
   readonly names: Set<string>;
   /** The paths of the files that are neither published nor discarded yet. */
   readonly drafts = new Set<string>();
-  readonly #options: ShelfOptions;
+  readonly #options: SubdirectoryOptions;
   /** Stays open: the kernel reports a failed write-back only to handles that were open when it failed. */
   #handle: OpenDirectory | undefined;
   #opening: Promise<void> | undefined;
@@ -28,7 +28,7 @@ export class Shelf {
   #entries = 0;
   #durableEntries = 0;
 
-  constructor(options: ShelfOptions) {
+  constructor(options: SubdirectoryOptions) {
     this.#options = options;
     this.number = options.number;
     this.path = options.path;
@@ -66,7 +66,7 @@ export class Shelf {
   /** A failure is permanent, so it stays in `#syncing`. */
   async #sync(): Promise<void> {
     const [handle, entries] = [this.#handle, this.#entries];
-    assert(handle !== undefined, "a shelf with a new entry is open");
+    assert(handle !== undefined, "a subdirectory with a new entry is open");
     await this.#options.trust.sync(() => handle.sync());
     this.#durableEntries = entries;
     this.#syncing = undefined;
