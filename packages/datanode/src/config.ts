@@ -25,7 +25,7 @@ import { parseProcesses, type ProcessesSetting, type Slot } from "./machine/proc
 import { type MetricsSettings, metricsSettings } from "./metrics-settings.js";
 import type { AdmissionLimits } from "./serve/admission/admission.js";
 import { tombstoneGraceMsDefault } from "./maintain/gc/tombstone-collector.js";
-import { ownersPerSecondDefault } from "./maintain/reconcile/file-duties.js";
+import { ownersPerSecondDefault } from "./maintain/reconcile/file-tasks.js";
 import { voteTimeoutMsDefault } from "./vote/coordinator/vote-links.js";
 import { compareEveryMsDefault } from "./maintain/resync/catch-up.js";
 import { scrubPeriodMsDefault } from "./maintain/scrub/scrub.js";

@@ -107,7 +107,7 @@ export async function playOneChunk(seed: number) {
     const review = reviewOf(id);
     for (;;) {
       await step();
-      await review.advance([{ chunk, debt: { causes: new Set() } }], undefined);
+      await review.advance([{ chunk, state: { causes: new Set() } }], undefined);
     }
   }
 

@@ -88,7 +88,7 @@ async function dropsChunkOfConflict({ isConflictKnown }: { readonly isConflictKn
     conflicts: { has: () => isConflictKnown },
     hasRecordsToCheck: () => !isConflictKnown,
   });
-  await review.advance([{ chunk: keyOf(1, 0), debt: { causes: new Set() } }], never);
+  await review.advance([{ chunk: keyOf(1, 0), state: { causes: new Set() } }], never);
   await node.store.close();
   return !node.store.has(keyOf(1, 0));
 }

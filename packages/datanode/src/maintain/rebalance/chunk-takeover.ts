@@ -1,5 +1,5 @@
 /**
- * Owes the chunks of partitions that this node is joining. Each debt is durable as soon as it is listed, so one scan on
+ * Owes the chunks of partitions that this node is joining. Each task is durable as soon as it is listed, so one scan on
  * each old replica is enough. An upload may add chunks after the listing; the node that gives up the partition hands
  * those over before it deletes them.
  */

@@ -1,6 +1,6 @@
 /**
  * Finds the chunks in which this node differs from another holder, by the digests of `kept-digests.ts`. A difference
- * does not say who is right, so it only becomes a debt: of the chunk if this node lacks it, and of a check otherwise.
+ * does not say who is right, so it only becomes a task: of the chunk if this node lacks it, and of a check otherwise.
  */
 import {
   type Channel,
@@ -91,7 +91,7 @@ export class ChunkComparison {
   }
 
   /**
-   * Resolves when each difference that was seen twice is a durable debt.
+   * Resolves when each difference that was seen twice is a durable task.
    *
    * @returns `unconfirmed` if a difference is new, and may be a write in flight
    * @throws QuorumError `unavailable`; `invalid_argument`: an answer is malformed

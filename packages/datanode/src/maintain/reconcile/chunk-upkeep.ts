@@ -1,6 +1,6 @@
 /**
- * Runs the reconciler and all that finds debts for it: comparisons with other holders, sweeps after a change of
- * placement, and checks of files. Sums up the debts as this node's status.
+ * Runs the reconciler and all that finds tasks for it: comparisons with other holders, sweeps after a change of
+ * placement, and checks of files. Sums up the tasks as this node's status.
  */
 import { Buffer } from "node:buffer";
 import { holdersOf, type Route, shardGroups, unaryRoute } from "@quorumfs/core";
@@ -12,7 +12,7 @@ import { groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import { IntegrityRow } from "../scrub/integrity-row.js";
 import { ChunkComparison, type ChunkComparisonOptions } from "./chunk-comparison.js";
-import { FileDuties, scheduleOwnerChecks } from "./file-duties.js";
+import { FileTasks, scheduleOwnerChecks } from "./file-tasks.js";
 import { PlacementSweep, type PlacementSweepOptions } from "./placement-sweep.js";
 import { Reconciler, type ReconcilerOptions } from "./reconciler.js";
 
@@ -43,7 +43,7 @@ export class ChunkUpkeep {
   readonly #options: ChunkUpkeepOptions;
   readonly #reconciler: Reconciler;
   readonly #sweep: PlacementSweep;
-  readonly #duties: FileDuties;
+  readonly #fileTasks: FileTasks;
   readonly #checkAllOwners: () => void;
   readonly #digestRebuilds: Worker;
   #areDigestsReady = false;
@@ -54,7 +54,7 @@ export class ChunkUpkeep {
     this.comparison = new ChunkComparison({ ...options, isReady: () => this.#areDigestsReady });
     this.#reconciler = new Reconciler(options);
     this.#sweep = new PlacementSweep(options);
-    this.#duties = new FileDuties(options);
+    this.#fileTasks = new FileTasks(options);
     this.#checkAllOwners = scheduleOwnerChecks(options);
     this.#digestRebuilds = jobs
       .get("digests")
@@ -69,7 +69,7 @@ export class ChunkUpkeep {
       this.#sweep.onView(view);
       if (!isWorthRetrying(view, before)) return;
       this.#reconciler.retryNow();
-      this.#duties.retryNow();
+      this.#fileTasks.retryNow();
     });
     const confirmRoute = unaryRoute(SyncServiceService.confirmNotices, async ({ notices }, call) => {
       votingCaller(call, context);
@@ -88,13 +88,13 @@ export class ChunkUpkeep {
     return {
       // The missing files are owed too, but a node that has lost them for good is not in sync either.
       owedChunks: Math.max(owed.count("owed"), chunks.lostChunks),
-      isChecking: this.#duties.isPending,
+      isChecking: this.#fileTasks.isPending,
       isHandingOver: owed.count("foreign") > 0 || (hasLeft && (this.#isScanning || owed.count("leavingBytes") > 0)),
       joinedBytes: fetch.joinedBytes,
       obstacle:
         obstacles.owed ||
         (obstacles.foreign && `cannot hand over its chunks: ${obstacles.foreign}`) ||
-        (lost > 0 ? `no running DataNode has ${lost} of the chunks that belong here` : this.#duties.obstacle),
+        (lost > 0 ? `no running DataNode has ${lost} of the chunks that belong here` : this.#fileTasks.obstacle),
     };
   }
 
@@ -133,7 +133,7 @@ export class ChunkUpkeep {
     return this.#sweep.isPending || this.#options.chunks.owed.count("swept") > 0;
   }
 
-  /** Shards on a node that is down are no debt, so the first of their holders that is not reports whole partitions. */
+  /** Shards on a node that is down make no task, so the first of their holders that is not reports whole partitions. */
   #degraded(): DegradedChunks[] {
     const { self, store, chunks } = this.#options;
     const { owed, digests, pieces } = chunks;
@@ -166,7 +166,7 @@ export class ChunkUpkeep {
     if (!isContinued) {
       this.#sweep.restart();
       await chunks.rebuildDigests(signal);
-      // Debts may be missing too, and with them the KEEPs that all holders have missed.
+      // Tasks may be missing too, and with them the KEEPs that all holders have missed.
       if (!this.#areDigestsReady && run > 1) this.#checkAllOwners();
     }
     if (signal.aborted) return false;

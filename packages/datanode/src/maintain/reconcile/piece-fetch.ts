@@ -46,7 +46,7 @@ export class PieceFetch {
     const { ownerWalks, owedFiles } = this.#options;
     try {
       // A takeover also copies uploads that no version names yet.
-      const isListed = ({ task, isLost }: Finding) => task.debt.causes.has("listed") && !isLost;
+      const isListed = ({ task, isLost }: Finding) => task.state.causes.has("listed") && !isLost;
       // The node that has the chunk may have missed that the file was replaced. Constant purges hide that, though.
       const ranges = findings.every(isListed)
         ? "unread"
@@ -115,7 +115,7 @@ export class PieceFetch {
           signal,
         }),
       );
-      if (task.debt.causes.has("listed")) this.joinedBytes += content?.size ?? 0;
+      if (task.state.causes.has("listed")) this.joinedBytes += content?.size ?? 0;
       log.debug("chunk.fetched", logFieldsOf(key));
       return "done";
     } catch (thrown) {

@@ -4,8 +4,8 @@
  * 1. A client stores a piece here. No file uses it yet, so only the lease of its upload holds it.
  * 2. A vote chooses a version that names the chunk. The coordinator's notice (a KEEP) makes the piece "kept".
  * 3. Something may then need doing: a piece has not arrived or is damaged, its partition has moved, or its copies are
- *    to become shards. Code that notices this only records a "debt" with its cause, on disk (`owed-chunks.ts`).
- * 4. This file pays the debts. It asks the chunk's holders what they have (`survey.ts`), and queues the chunk by how
+ *    to become shards. Code that notices this only records a task with its cause, on disk (`owed-chunks.ts`).
+ * 4. This file runs the tasks. It asks the chunk's holders what they have (`survey.ts`), and queues the chunk by how
  *    many more pieces it can lose. In its turn, it asks again. Then it fetches what belongs here, sends what others
  *    lack, and only then drops what has proved to be safe elsewhere. Of all holders, one computes the missing shards
  *    and reports the chunk: its "driver".
@@ -21,15 +21,15 @@ import { findChunksMax } from "../../content/pieces/piece-peers.js";
 import type { Worker } from "../../jobs/worker.js";
 import {
   type Cause,
-  type ChunkDebt,
-  type Debt,
+  type ChunkTask,
+  type TaskState,
   type Filing,
   hasCause,
   waitingLanes,
   workLanes,
 } from "../../store/chunks/debts/owed-chunks.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
-import { lostRetryMs } from "./file-duties.js";
+import { lostRetryMs } from "./file-tasks.js";
 import { byFile } from "./grouping.js";
 import { PieceDelivery, type PieceDeliveryOptions } from "./piece-delivery.js";
 import { type FetchResult, PieceFetch, type PieceFetchOptions } from "./piece-fetch.js";
@@ -57,11 +57,11 @@ export interface ReconcilerOptions extends PieceFetchOptions, PieceDeliveryOptio
   readonly hasRecordsToCheck: () => boolean;
 }
 
-/** Where each debt goes next; undefined if it has ended. */
-type Outcomes = Map<ChunkDebt, Filing | undefined>;
+/** Where each task goes next; undefined if it has ended. */
+type Outcomes = Map<ChunkTask, Filing | undefined>;
 
 interface Batch {
-  readonly tasks: readonly ChunkDebt[];
+  readonly tasks: readonly ChunkTask[];
   readonly isRanked: boolean;
 }
 
@@ -95,7 +95,7 @@ export class Reconciler {
     this.#worker.wake();
   }
 
-  /** Pays debts until none is due. */
+  /** Runs tasks until none is due. */
   async #pass(signal: AbortSignal): Promise<boolean> {
     const { owed } = this.#options.chunks;
     for await (const { tasks, isRanked } of this.#batches()) {
@@ -106,8 +106,8 @@ export class Reconciler {
       await owed.settle(outcomes);
       if (this.#isBatchOutdated && [...outcomes.values()].some((filing) => filing?.lane === "lost")) this.retryNow();
       // A success shows that an obstacle is gone. One retry of the others is enough, not one for each batch.
-      const wasStuck = ({ debt, atMs }: ChunkDebt) =>
-        (debt.attempts ?? 0) > quickAttemptsMax && hasCause(debt, "missing", "listed") && atMs >= this.#retryBeforeMs;
+      const wasStuck = ({ state, atMs }: ChunkTask) =>
+        (state.attempts ?? 0) > quickAttemptsMax && hasCause(state, "missing", "listed") && atMs >= this.#retryBeforeMs;
       if (tasks.some((task) => wasStuck(task) && isRanked && !outcomes.get(task))) this.retryNow();
       if (!isRanked) await this.#options.jobs.get("chunks").yieldToClients(signal);
     }
@@ -136,14 +136,14 @@ export class Reconciler {
       }
       // Until all are ranked, only the work is done that no other can outrank.
       const served = rankedMax < findChunksMax ? workLanes : workLanes.slice(0, 1);
-      const tasks: ChunkDebt[] = [];
+      const tasks: ChunkTask[] = [];
       for (const lane of served) tasks.push(...(await owed.first(lane, workChunksMax)));
       if (tasks.length > 0) yield { tasks: tasks.slice(0, workChunksMax), isRanked: true };
       else if (rankedMax === 0) return;
     }
   }
 
-  async #dueIn(lane: (typeof waitingLanes)[number]): Promise<readonly ChunkDebt[]> {
+  async #dueIn(lane: (typeof waitingLanes)[number]): Promise<readonly ChunkTask[]> {
     const { chunks, clock } = this.#options;
     const { owed } = chunks;
     const nowMs = clock.wallMs();
@@ -161,7 +161,7 @@ export class Reconciler {
   }
 
   /** Moves no data: only finds out which chunks need work from this node, and how urgently. */
-  async #rank(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
+  async #rank(tasks: readonly ChunkTask[], signal: AbortSignal): Promise<Outcomes> {
     const findings = await survey(this.#options, tasks, { withBlocks: false, signal });
     const idle = findings.filter((finding) => !hasWork(finding));
     await this.#request(idle, lateDriver, signal);
@@ -172,13 +172,13 @@ export class Reconciler {
       const lane = spare < 0 ? "protected" : ((["no-spare", "one-spare"] as const)[spare] ?? "more-spare");
       const { atMs, lane: before } = finding.task;
       // Still lost until the work shows otherwise, so that a retry does not take the node out of sync.
-      return { lane, atMs, debt: this.#debtOf(finding, before === "lost" && finding.isLost) };
+      return { lane, atMs, state: this.#stateOf(finding, before === "lost" && finding.isLost) };
     };
     return new Map(findings.map((finding) => [finding.task, filingOf(finding)]));
   }
 
   /** Fetches, repairs and sends missing pieces, and drops those that are confirmed elsewhere. */
-  async advance(tasks: readonly ChunkDebt[], signal: AbortSignal): Promise<Outcomes> {
+  async advance(tasks: readonly ChunkTask[], signal: AbortSignal): Promise<Outcomes> {
     const before = await survey(this.#options, tasks, { withBlocks: true, signal });
     const { results, handedOver } = await this.#transfer(before, signal);
 
@@ -193,9 +193,9 @@ export class Reconciler {
     const settle = async (finding: Finding) => {
       const { task, view, local } = finding;
       const isFinished = await this.#drop(finding, handedOver.get(task) === view.revision);
-      const causes = new Set(task.debt.causes);
+      const causes = new Set(task.state.causes);
       if (!results.has(task) && local.every(({ content }) => content)) causes.delete("damaged");
-      const rest = { ...finding, task: { ...task, debt: { ...task.debt, causes } } };
+      const rest = { ...finding, task: { ...task, state: { ...task.state, causes } } };
       if (!isFinished || isDamaged(rest)) outcomes.set(task, this.#remainder(rest, results.get(task)));
     };
     await Promise.all(findings.map(settle));
@@ -206,14 +206,14 @@ export class Reconciler {
   /** @returns the fetches' results and all failures; and the revision under which each copy was handed over */
   async #transfer(findings: readonly Finding[], signal: AbortSignal) {
     const { fetch, delivery } = this;
-    const results = new Map<ChunkDebt, FetchResult>();
+    const results = new Map<ChunkTask, FetchResult>();
     const attempt = (tried: readonly Finding[], work: Promise<void>) =>
       work.catch((thrown: unknown) => {
         for (const { task } of tried) results.set(task, { failure: QuorumError.from(thrown).message });
       });
     const filesOf = (isWanted: (finding: Finding) => boolean) =>
       byFile(findings.filter(isWanted), ({ task }) => task.chunk.owner);
-    const handedOver = new Map<ChunkDebt, number>();
+    const handedOver = new Map<ChunkTask, number>();
     const handOver = async (finding: Finding, receivers: readonly NodeId[]) => {
       const places = receivers.map((node) => ({ node }));
       if (receivers.length > 0) await delivery.send(finding, places, "leaving", signal);
@@ -257,28 +257,28 @@ export class Reconciler {
     const lacks = isDamaged(finding) || needsFetch(finding);
     if (!lacks && !foreign && !drives && !needsSends(finding) && surplus.length === 0) return undefined;
     const isLost = result === "lost" || (isDamaged(finding) && finding.isLost);
-    const debt = this.#debtOf(finding, isLost);
+    const state = this.#stateOf(finding, isLost);
     const atMs = clock.wallMs();
-    if (isLost) return { lane: "lost", atMs, debt };
+    if (isLost) return { lane: "lost", atMs, state };
     if (finding.isCoder && !lacks && !foreign && step.isWaiting && untilCodableMs > 0 && step.missing.length === 0)
       return {
         lane: "young",
         atMs: atMs + untilCodableMs,
-        debt: { ...debt, attempts: 0, sinceMs: atMs + untilCodableMs },
+        state: { ...state, attempts: 0, sinceMs: atMs + untilCodableMs },
       };
     const reason = typeof result === "object" ? result.failure : finding.obstacle;
     if (reason !== undefined) {
-      const concern = hasCause(debt, "missing", "listed", "damaged") ? "owed" : foreign ? "foreign" : "coding";
+      const concern = hasCause(state, "missing", "listed", "damaged") ? "owed" : foreign ? "foreign" : "coding";
       this.obstacles[concern] = reason;
       jobs.get(jobOfConcern[concern]).fail(reason);
     }
-    const attempts = (debt.attempts ?? 0) + 1;
-    return { lane: attempts > quickAttemptsMax ? "stuck" : "new", atMs, debt: { ...debt, attempts } };
+    const attempts = (state.attempts ?? 0) + 1;
+    return { lane: attempts > quickAttemptsMax ? "stuck" : "new", atMs, state: { ...state, attempts } };
   }
 
-  #debtOf(finding: Finding, isLost: boolean): Debt {
+  #stateOf(finding: Finding, isLost: boolean): TaskState {
     const { task, step, content, surplus, reported, isCoder } = finding;
-    const { causes: before, attempts, sinceMs, stamp } = task.debt;
+    const { causes: before, attempts, sinceMs, stamp } = task.state;
     const size = isCoder ? (content?.size ?? 0) : 0;
     const isDriver = isCoder && step.driver === this.#options.self.id;
     const lacks = needsFetch(finding);
@@ -317,14 +317,14 @@ export class Reconciler {
 }
 
 function isDamaged({ task, local }: Finding): boolean {
-  return task.debt.causes.has("damaged") || local.some(({ content }) => !content);
+  return task.state.causes.has("damaged") || local.some(({ content }) => !content);
 }
 
 /** Also true of an owed piece that is here, but has missed its KEEP. */
 function needsFetch(finding: Finding): boolean {
   const { task, lack, local } = finding;
   const isUnkept = local.length > 0 && local.every(({ isKept }) => !isKept);
-  return !isDamaged(finding) && (lack !== undefined || (task.debt.causes.has("missing") && isUnkept));
+  return !isDamaged(finding) && (lack !== undefined || (task.state.causes.has("missing") && isUnkept));
 }
 
 /** A chunk with too few pieces may just belong to a deleted file whose KEEP this node has missed. */
@@ -349,6 +349,6 @@ function holdersOfSurplus({ isCoder, step, reported }: Finding): readonly NodeId
 
 /** The node that should complete the chunk but has not: it may consider the chunk too young, or not know of it. */
 function lateDriver({ task, step, isLost }: Finding): readonly NodeId[] {
-  const isLate = ((task.debt.attempts ?? 0) > 0 || isLost) && step.missing.length > 0 && !step.isWaiting;
+  const isLate = ((task.state.attempts ?? 0) > 0 || isLost) && step.missing.length > 0 && !step.isWaiting;
   return isLate && step.driver !== undefined ? [step.driver] : [];
 }

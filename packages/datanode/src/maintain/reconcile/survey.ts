@@ -25,7 +25,7 @@ import { type PiecePeers, type ReportedPiece, reportOf } from "../../content/pie
 import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
-import type { ChunkDebt } from "../../store/chunks/debts/owed-chunks.js";
+import type { ChunkTask } from "../../store/chunks/debts/owed-chunks.js";
 
 export interface SurveyOptions {
   readonly self: LocalNode;
@@ -36,7 +36,7 @@ export interface SurveyOptions {
 }
 
 export interface Finding {
-  readonly task: ChunkDebt;
+  readonly task: ChunkTask;
   readonly view: ClusterView;
   readonly local: readonly LocalPiece[];
   /** The size and checksum of the whole chunk; undefined if no piece of it was found. */
@@ -73,11 +73,11 @@ interface Census extends Pick<Finding, "task" | "view" | "local"> {
 /** One call to each holder; other nodes are asked only about what the holders lack. @param tasks at most 256 */
 export async function survey(
   options: SurveyOptions,
-  tasks: readonly ChunkDebt[],
+  tasks: readonly ChunkTask[],
   findOptions: { readonly withBlocks: boolean; readonly signal: CancelSignal },
 ): Promise<readonly Finding[]> {
   const { self, store, chunks } = options;
-  const chunkOf = ({ chunk }: ChunkDebt) => chunk;
+  const chunkOf = ({ chunk }: ChunkTask) => chunk;
   const here = await chunks.pieces.find(tasks.map(chunkOf), () => store.view.revision);
   const { view } = store;
   const censuses = tasks.map((task, at): Census => {
@@ -108,7 +108,7 @@ export async function survey(
     const { task, step, lack, isCoder, openSends, reported } = findingOf(options, census);
     const isShort = step.spare === -1 || step.missing.some(({ node }) => typeof census.answers.get(node) === "number");
     const hasCopy = reported.some(({ shard, kept }) => !shard && (kept || !isCoder));
-    return (isCoder || lack || openSends || task.debt.causes.has("damaged")) && isShort && !hasCopy
+    return (isCoder || lack || openSends || task.state.causes.has("damaged")) && isShort && !hasCopy
       ? [...view.nodes.keys()]
       : [];
   });
@@ -127,7 +127,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   const kept = local.filter(({ isKept }) => isKept);
   // A chunk that was kept while the clock was far ahead must not wait for that time.
   const ageMs = Math.abs(clock.wallMs() - (kept[0]?.keptAtMs ?? 0));
-  const isUrged = task.debt.causes.has("requested") || chunks.room.isLowOnSpace;
+  const isUrged = task.state.causes.has("requested") || chunks.room.isLowOnSpace;
   const untilCodableMs = isUrged ? 0 : Math.max(0, (bucket?.store?.afterMs ?? 0) - ageMs);
   const hasAnswered = (node: NodeId) => typeof answers.get(node) === "number";
   const isInStep = (node: NodeId) => answers.get(node) === view.revision;
@@ -151,7 +151,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
   const haveAllAnswered = targets.copies.every(({ node }) => isInStep(node));
   const staysCopy = !foreign?.isKept || step.target.every(({ shard }) => !shard);
   // A takeover waits as long as all W copies of a chunk may be on nodes that are down.
-  const groups = task.debt.causes.has("listed") && bucket ? chunkVoters(view, bucket, chunk).groups : [];
+  const groups = task.state.causes.has("listed") && bucket ? chunkVoters(view, bucket, chunk).groups : [];
   const mayBeAway = groups.some(({ members, write }) => members.filter((node) => !hasAnswered(node)).length >= write);
   const silent = step.missing.find(({ node }) => !hasAnswered(node))?.node;
   // Only the manifest could tell which bytes are right, so neither copy is spread.

@@ -1,6 +1,6 @@
 /**
  * Keeps this node up to date with the other replicas of its partitions: compares digests with each of them, lists the
- * records that differ, and fetches those that it lacks. Chunks that differ are left to the reconciler as debts. It
+ * records that differ, and fetches those that it lacks. Chunks that differ are left to the reconciler as tasks. It
  * handles one peer at a time, and retries a failed one later.
  *
  * At the start, and after this node may have been considered down (which a new leader cannot rule out), differences are

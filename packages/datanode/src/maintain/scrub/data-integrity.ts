@@ -1,6 +1,6 @@
 /**
  * Protects a DataNode's stored data: scrubs it in the background, and notes all damage in the ledger. A damaged chunk
- * becomes a debt of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
+ * becomes a task of the reconciler. A damaged record is repaired here, and retried until a good copy is available.
  */
 import { describePrincipal, noop, QuorumError, type Route, Semaphore, unaryRoute } from "@quorumfs/core";
 import { type DamageCounts, MaintenanceServiceService, ScrubState, type ScrubStatus } from "@quorumfs/proto";
@@ -144,7 +144,7 @@ export class DataIntegrity {
     let count = 0;
     for await (const _ of chunks.reportLost()) {
       if (signal.aborted) return false;
-      // Waits for the debts so far, which were queued earlier.
+      // Waits for the tasks so far, which were queued earlier.
       if ((count += 1) % lostFilesPerCommit === 0) await chunks.owed.settle(new Map());
     }
     return chunks.lostChunks === 0;

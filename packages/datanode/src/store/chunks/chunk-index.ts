@@ -39,7 +39,7 @@ export interface ChunkTables {
   readonly owners: Table;
   readonly quarantine: Table;
   readonly digests: Table;
-  readonly debts: Table;
+  readonly tasks: Table;
   readonly summary: Table;
   readonly links: Table;
 }
@@ -114,7 +114,7 @@ export class ChunkIndex {
       owners: disk.table("chunk-owners"),
       quarantine: disk.table("chunk-quarantine"),
       digests: disk.table("chunk-digests"),
-      debts: disk.table("chunk-debts"),
+      tasks: disk.table("chunk-debts"),
       summary: disk.table("chunk-summary"),
       links: disk.table("chunk-links"),
     };

@@ -12,7 +12,7 @@
  *     chunk-kept      upload  → u32 CRC; in a bucket that may have shards, also f64 kept since (wall ms)
  *     chunk-owners    owner   → u32 CRC, ballot of the newest chosen version that this node knows
  *
- * `kept-digests.ts`, `chunk-summary.ts`, `shared-chunks.ts` and `debts/` describe the other tables.
+ * `kept-digests.ts`, `chunk-summary.ts`, `shared-chunks.ts` and `tasks/` describe the other tables.
  *
  * An upload has a row in `chunk-leases` until a version references it, and in `chunk-kept` from then on. Few uploads
  * are leased at any time, so that table is quick to scan.

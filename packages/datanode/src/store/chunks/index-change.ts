@@ -57,7 +57,7 @@ export interface IndexChangeOptions {
 /**
  * The next commit of the index. Its reads see its own writes, and its methods keep related rows consistent: the chunk,
  * its place on disk, its entry among the retired chunks, its upload's byte count, its owner, the digests,
- * and the debt for it.
+ * and the task for it.
  */
 export class IndexChange {
   /** The entries that this change adds to the digests, or removes from them. */
@@ -304,13 +304,13 @@ export class IndexChange {
     this.#put(this.#tables.summary, lastShelfKey, Buffer.from(shelf, "latin1"));
   }
 
-  debtRow(key: Buffer): Buffer | undefined {
-    return this.#get(this.#tables.debts, key);
+  taskRow(key: Buffer): Buffer | undefined {
+    return this.#get(this.#tables.tasks, key);
   }
 
   /** Without a row, deletes it. */
-  setDebtRow(key: Buffer, row?: Buffer): void {
-    this.#put(this.#tables.debts, key, row);
+  setTaskRow(key: Buffer, row?: Buffer): void {
+    this.#put(this.#tables.tasks, key, row);
   }
 
   /** @param entryKey as made by {@link retiredKey} */

@@ -182,8 +182,8 @@ export class LocalReplica {
     if (logEntry) this.#state.write(file, [logEntry]);
     // Only a coordinator's own proposal comes with `next`. Other votes copy a value whose notice someone owes already.
     if (step.store && request.kind === "accept" && request.next) {
-      const duty = this.#options.owedFiles?.noteVote(file, previousRecord, request.value);
-      if (duty) this.#state.write(file, [duty]);
+      const taskRow = this.#options.owedFiles?.noteVote(file, previousRecord, request.value);
+      if (taskRow) this.#state.write(file, [taskRow]);
     }
     if (step.store && request.kind === "accept") this.#noteAccepted(name, target.layout, request);
     // Without a `lastBatch`, none of the file's writes is waiting for the disk.

@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "@jest/globals";
 import { silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import { scheduleOwnerChecks } from "../../../src/maintain/reconcile/file-duties.js";
+import { scheduleOwnerChecks } from "../../../src/maintain/reconcile/file-tasks.js";
 
 const minuteMs = 60_000;
 let jobs: Jobs;

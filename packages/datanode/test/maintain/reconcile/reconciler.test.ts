@@ -94,17 +94,17 @@ test("a chunk that cannot be fetched stays owed across a restart, says why, and 
   expect(reconciler.obstacles.owed).toBe("");
 });
 
-test("a review that began before a new cause does not end the debt", async () => {
+test("a review that began before a new cause does not end the task", async () => {
   await owe(1, () => undefined);
   await jobs.close();
   const { owed } = node.store;
   const [task] = await owed.first("new", 1);
   await owed.owe([keyOf(1, 0)], "damaged");
   await owed.settle(new Map([[task, undefined]]));
-  expect(await owed.first("new", 9)).toMatchObject([{ debt: { causes: new Set(["missing", "damaged"]) } }]);
+  expect(await owed.first("new", 9)).toMatchObject([{ state: { causes: new Set(["missing", "damaged"]) } }]);
 });
 
-test("a debt is paid although its row is damaged, or the clock was far ahead", async () => {
+test("a task is done although its row is damaged, or the clock was far ahead", async () => {
   const fetched: number[] = [];
   await owe(2, (index) => fetched.push(index));
   const { owed } = node.store;
@@ -116,7 +116,7 @@ test("a debt is paid although its row is damaged, or the clock was far ahead", a
   expect(owed.count("owed")).toBe(0);
 });
 
-test("chunks are fetched while new debts keep arriving", async () => {
+test("chunks are fetched while new tasks keep arriving", async () => {
   let fetched = 0;
   node = await TestStore.open();
   start(200, () => (fetched += 1), { findMs: 50 });
@@ -165,7 +165,7 @@ async function unstick(count: number) {
     new Map(
       (await owed.first("new", count)).map((task) => [
         task,
-        { ...task, lane: "stuck", debt: { ...task.debt, attempts: 9 } },
+        { ...task, lane: "stuck", state: { ...task.state, attempts: 9 } },
       ]),
     ),
   );
@@ -192,7 +192,7 @@ test("a stuck chunk is not tried constantly after the clock was set back", async
   expect(tries.count).toBeLessThanOrEqual(4);
 });
 
-test("a piece of an open upload that arrives does not end the duty to send the others", async () => {
+test("a piece of an open upload that arrives does not end the task of sending the others", async () => {
   await owe(0, () => undefined);
   await node.store.owed.owe([keyOf(1, 0)], "swept");
   await node.put(keyOf(1, 0), Buffer.from("piece"));
@@ -209,10 +209,10 @@ test.each(["isMissing", "isListed", "isDamaged", "isForeign", "isLost", "isSwept
     const stored = () => JSON.parse(Buffer.from(row().value).toString());
     row().value = Buffer.from(JSON.stringify({ isLost: false, [field]: true, attempts: 2 }));
     const [task] = await owed.first("new", 1);
-    expect([...task.debt.causes]).toEqual([field.slice(2).toLowerCase()]);
+    expect([...task.state.causes]).toEqual([field.slice(2).toLowerCase()]);
     await owed.settle(new Map([[task, task]]));
     expect(stored()).toEqual({ [field]: true, attempts: 2 });
-    await owed.settle(new Map([[task, { ...task, debt: { ...task.debt, causes: new Set() } }]]));
+    await owed.settle(new Map([[task, { ...task, state: { ...task.state, causes: new Set() } }]]));
     expect(stored()).toEqual({ attempts: 2 });
   },
 );

@@ -108,15 +108,15 @@ export class TestStore {
 
   /** The chunks that the store owes. */
   get missing(): readonly (ChunkKey | undefined)[] {
-    return this.#debtsWith("isMissing");
+    return this.#tasksWith("isMissing");
   }
 
   /** The chunks that the store has to hand over. */
   get foreign(): readonly (ChunkKey | undefined)[] {
-    return this.#debtsWith("isForeign");
+    return this.#tasksWith("isForeign");
   }
 
-  #debtsWith(cause: string) {
+  #tasksWith(cause: string) {
     const rows = [...this.disk.table("chunk-debts").range({ start: Buffer.of(0), end: Buffer.from("c") })];
     const caused = rows.filter(({ value }) => JSON.parse(Buffer.from(value).toString())[cause]);
     return caused.map(({ key }) => chunkKeyOf(key.subarray(9)));

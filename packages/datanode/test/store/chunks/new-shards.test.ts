@@ -11,9 +11,9 @@ test.each([
   ["a shard that belongs elsewhere by now", 1, { isInPlace: false }],
   ["a shard from another node", 1, { fromClient: false }],
   ["a shard that has waited for its vote", 1, { waitMs: 5000 }],
-  ["a shard that is being reviewed", 1, { hasDebt: true }],
+  ["a shard that is being reviewed", 1, { hasTask: true }],
 ])("once it is kept, %s owes %i reviews", async (_what, reviews, story) => {
-  const { isCopy, isInPlace = true, fromClient = true, waitMs, hasDebt } = story;
+  const { isCopy, isInPlace = true, fromClient = true, waitMs, hasTask } = story;
   const { store, clock } = await TestStore.open({ hasStore: () => true, holdsShard: () => isInPlace });
   const shard = isCopy ? undefined : { data: 2, parity: 1, number: 0 };
   const [piece] = buildPieces({ bytes, checksum, blocks: [checksum] }, [shard]);
@@ -21,7 +21,7 @@ test.each([
   await write.write(piece.bytes);
   await write.commit();
   if (waitMs) await clock.advance(waitMs);
-  if (hasDebt) await store.owed.owe([keyOf(1, 0)], "swept");
+  if (hasTask) await store.owed.owe([keyOf(1, 0)], "swept");
   const onOwed = jest.fn();
   store.owed.onOwed(onOwed);
   await store.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 1)]);

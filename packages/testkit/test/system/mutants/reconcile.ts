@@ -104,7 +104,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "5: a KEEP that waits for further removals has not failed",
     story: "one after the other",
-    file: "datanode/src/maintain/reconcile/file-duties.ts",
+    file: "datanode/src/maintain/reconcile/file-tasks.ts",
     find: "wasOvertaken(thrown)",
     replace: "false",
     failure: /not in sync/,

@@ -80,7 +80,7 @@ export const mutants: readonly SystemMutant[] = [
     rule: "an upload that no version references is collected when its lease expires",
     patches: [
       {
-        file: "datanode/src/maintain/reconcile/file-duties.ts",
+        file: "datanode/src/maintain/reconcile/file-tasks.ts",
         find: "await ownerWalks.lapsed(signal);",
         replace: "",
       },

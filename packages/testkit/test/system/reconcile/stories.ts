@@ -201,7 +201,7 @@ export const stories = {
       await disaster.restart(3);
       await disaster.world.sleep(5000);
       assert.equal((await syncOf(disaster, 3)).behindChunks, names.length);
-      // It misses the KEEPs, and so do the digests: all that it knows is its debts.
+      // It misses the KEEPs, and so do the digests: all that it knows is its tasks.
       await disaster.node(3).stop();
       for (const name of names) await disaster.fs.delete(name);
       await disaster.world.sleep(15_000);
@@ -327,13 +327,13 @@ export const stories = {
       await create(disaster);
       await disaster.fs.put(names[0], large("deleted"));
       await disaster.world.sleep(15_000);
-      const forgetDebts = () => {
+      const forgetTasks = () => {
         for (const { volume } of disaster.cluster.dataNodes) {
           volume.tables.delete("chunk-duties");
           volume.rows("upkeep").set("chunk-digests", undefined);
         }
       };
-      await crashAfterVote(disaster, () => disaster.fs.delete(names[0], { timeoutMs: 1000 }), forgetDebts);
+      await crashAfterVote(disaster, () => disaster.fs.delete(names[0], { timeoutMs: 1000 }), forgetTasks);
       assert.equal(pieces(disaster), 0, "copies are left");
     }),
 

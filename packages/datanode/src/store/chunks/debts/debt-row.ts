@@ -4,7 +4,7 @@ import type { FileOwner } from "../chunk-key.js";
 
 const timeBytes = 8;
 
-export function encodeDebtRow(sinceMs: number): Buffer {
+export function encodeTaskRow(sinceMs: number): Buffer {
   const row = Buffer.allocUnsafe(timeBytes);
   row.writeDoubleLE(sinceMs);
   return row;

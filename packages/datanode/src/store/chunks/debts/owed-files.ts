@@ -4,7 +4,7 @@
  *
  *     "c" or "n", owner, reason (u8), counter (f64) → f64 owed since (wall ms)
  *
- * "c" is a check of the local chunks, and "n" a notice to all nodes. Rows are never updated, so finishing a duty cannot
+ * "c" is a check of the local chunks, and "n" a notice to all nodes. Rows are never updated, so finishing a task cannot
  * remove a later one for the same file.
  */
 import { Buffer } from "node:buffer";
@@ -26,7 +26,7 @@ import {
 import type { StoredRecord } from "../../records/record.js";
 import { type FileOwner, ownerKeyBytes, ownerKeyOf } from "../chunk-key.js";
 import { pagesOf, prefixRange } from "../row-range.js";
-import { encodeDebtRow, isValidOwner, sinceOf } from "./debt-row.js";
+import { encodeTaskRow, isValidOwner, sinceOf } from "./debt-row.js";
 
 /**
  * - `check`: the local chunks may not be those that the file needs.
@@ -35,11 +35,11 @@ import { encodeDebtRow, isValidOwner, sinceOf } from "./debt-row.js";
  * - `removed`: it has coordinated such a removal, which is therefore chosen.
  */
 const reasons = ["check", "version", "purge", "removed"] as const;
-export type DutyReason = (typeof reasons)[number];
+export type FileTaskReason = (typeof reasons)[number];
 
-export type DutyKind = "check" | "notice";
+export type FileTaskKind = "check" | "notice";
 
-const prefixes: Readonly<Record<DutyKind, Buffer>> = { check: Buffer.from("c"), notice: Buffer.from("n") };
+const prefixes: Readonly<Record<FileTaskKind, Buffer>> = { check: Buffer.from("c"), notice: Buffer.from("n") };
 const suffixBytes = 9;
 
 /** Covers 15 seconds at 4,000 large writes a second. Forgetting one only repeats its notice. */
@@ -48,10 +48,10 @@ const confirmationsMax = 65_536;
 /** A KEEP normally follows its vote within this time. The sweep after a purge alone waits a second. */
 const keepWithinMs = 3000;
 
-export interface Duty {
+export interface FileTask {
   readonly key: Buffer;
   readonly owner: FileOwner;
-  readonly reason: DutyReason;
+  readonly reason: FileTaskReason;
   /** The revision of the file that was voted for. */
   readonly counter: number;
   readonly sinceMs: number;
@@ -70,7 +70,7 @@ export class OwedFiles {
   readonly #table: Table;
   readonly #clock: Clock;
   readonly #confirmations = new GenerationCache<string, { readonly counter: number }>({ entriesMax: confirmationsMax });
-  #listener: (reason: DutyReason, isRoutine?: boolean) => void = noop;
+  #listener: (reason: FileTaskReason, isRoutine?: boolean) => void = noop;
   #lastCounter = 0;
   #removedAtMs = -Infinity;
 
@@ -90,12 +90,12 @@ export class OwedFiles {
   }
 
   /** At most one listener. */
-  onOwed(listener: (reason: DutyReason, isRoutine?: boolean) => void): void {
+  onOwed(listener: (reason: FileTaskReason, isRoutine?: boolean) => void): void {
     this.#listener = listener;
   }
 
   /**
-   * Resolves when the duties are durable.
+   * Resolves when the tasks are durable.
    *
    * @param options.isRoutine they follow from a write, and are no sign that this node has missed anything
    */
@@ -106,7 +106,7 @@ export class OwedFiles {
     this.#listener(reason, isRoutine);
   }
 
-  /** Makes the keys of {@link owe} unique. Every duty that it adds from now on has a higher counter. */
+  /** Makes the keys of {@link owe} unique. Every task that it adds from now on has a higher counter. */
   nextCounter(): number {
     return (this.#lastCounter = Math.max(this.#lastCounter + 1, this.#clock.wallMs()));
   }
@@ -132,43 +132,46 @@ export class OwedFiles {
     if (counter > (this.#confirmations.get(name)?.counter ?? 0)) this.#confirmations.set(name, { counter });
   }
 
-  isConfirmed({ owner, reason, counter }: Duty): boolean {
+  isConfirmed({ owner, reason, counter }: FileTask): boolean {
     if (reason === "version" && this.#confirmations.get(nameOf(owner, counter))) return true;
     const isVote = reason === "version" || reason === "purge";
     return isVote && counter <= (this.#confirmations.get(nameOf(owner, undefined))?.counter ?? 0);
   }
 
-  /** In key order, so that the duties for a file are together. Each page is read when it is asked for. */
-  async *pages(kind: DutyKind, dutiesMax: number): AsyncGenerator<readonly Duty[]> {
-    for (const page of pagesOf(this.#table, dutiesMax, prefixRange(prefixes[kind]))) {
-      const duties: Duty[] = [];
+  /** In key order, so that the tasks for a file are together. Each page is read when it is asked for. */
+  async *pages(kind: FileTaskKind, tasksMax: number): AsyncGenerator<readonly FileTask[]> {
+    for (const page of pagesOf(this.#table, tasksMax, prefixRange(prefixes[kind]))) {
+      const tasks: FileTask[] = [];
       const invalidRows: { readonly key: Buffer }[] = [];
       for (const { key, value } of page) {
         const owner = ownerKeyOf(key.subarray(1, -suffixBytes));
         const reason = reasons[key.at(-suffixBytes) ?? reasons.length];
         if (owner && reason && isValidOwner(owner))
-          duties.push({ key, owner, reason, counter: key.readDoubleBE(key.length - 8), sinceMs: sinceOf(value) });
+          tasks.push({ key, owner, reason, counter: key.readDoubleBE(key.length - 8), sinceMs: sinceOf(value) });
         else invalidRows.push({ key });
       }
       await this.finish(invalidRows);
-      yield duties;
+      yield tasks;
     }
   }
 
-  async finish(duties: readonly Pick<Duty, "key">[]): Promise<void> {
-    if (duties.length > 0)
-      await this.#disk.commit(duties.map(({ key }) => ({ table: this.#table, key, value: undefined })));
+  async finish(tasks: readonly Pick<FileTask, "key">[]): Promise<void> {
+    if (tasks.length > 0)
+      await this.#disk.commit(tasks.map(({ key }) => ({ table: this.#table, key, value: undefined })));
   }
 
-  #rowOf(owner: FileOwner, reason: DutyReason, counter: number): TableWrite {
+  #rowOf(owner: FileOwner, reason: FileTaskReason, counter: number): TableWrite {
     const suffix = Buffer.allocUnsafe(suffixBytes);
     suffix.writeDoubleBE(counter, suffix.writeUInt8(reasons.indexOf(reason)));
     const key = Buffer.concat([prefixes[reason === "check" ? "check" : "notice"], ownerKeyBytes(owner), suffix]);
-    return { table: this.#table, key, value: encodeDebtRow(this.#clock.wallMs()) };
+    return { table: this.#table, key, value: encodeTaskRow(this.#clock.wallMs()) };
   }
 }
 
-function chunkChangeOf(previous: StoredRecord | undefined, value: Value): Pick<Duty, "reason" | "counter"> | undefined {
+function chunkChangeOf(
+  previous: StoredRecord | undefined,
+  value: Value,
+): Pick<FileTask, "reason" | "counter"> | undefined {
   const { counter } = value.version;
   const isNewVersion = previous?.versionCounter !== counter;
   const isLarge = value.content.kind === "manifest";

@@ -1,13 +1,13 @@
 import { afterEach, expect, test } from "@jest/globals";
 import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
-import { FileDuties } from "../../../src/maintain/reconcile/file-duties.js";
+import { FileTasks } from "../../../src/maintain/reconcile/file-tasks.js";
 import { applyNotices } from "../../../src/content/pieces/piece-peers.js";
 import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
 import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 
 let node: TestStore;
-let duties: FileDuties;
+let tasks: FileTasks;
 let jobs: Jobs;
 afterEach(async () => {
   await jobs.close();
@@ -24,7 +24,7 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
     if (isFailing) throw new QuorumError({ code: "unavailable", message: "no quorum" });
   };
   jobs = new Jobs({ clock, log: silentLog });
-  duties = new FileDuties({
+  tasks = new FileTasks({
     owedFiles,
     ownerWalks: { check },
     clock,
@@ -37,8 +37,8 @@ test("a check that a KEEP asks for keeps the node out of sync only after it has 
   const pending: boolean[] = [];
   for (const ms of [500, 700, 5000]) {
     await clock.advance(ms);
-    pending.push(duties.isPending);
-    isFailing &&= !duties.isPending;
+    pending.push(tasks.isPending);
+    isFailing &&= !tasks.isPending;
   }
   expect(pending).toEqual([false, true, false]);
 });
@@ -56,7 +56,7 @@ test("one sweep serves any number of earlier removals from a file, but none that
   for (let version = 0; version < 1000; version += 1) remove();
   await clock.advance(2000);
   jobs = new Jobs({ clock, log: silentLog });
-  duties = new FileDuties({ owedFiles, ownerWalks: { announce }, clock, log: silentLog, jobs });
+  tasks = new FileTasks({ owedFiles, ownerWalks: { announce }, clock, log: silentLog, jobs });
   jobs.start();
   await clock.advance(30_000);
   expect({ sweeps, owed: owedFiles.count }).toEqual({ sweeps: 2, owed: 0 });

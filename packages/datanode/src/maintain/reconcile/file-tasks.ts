@@ -12,17 +12,17 @@ import type { Worker } from "../../jobs/worker.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { isRecent } from "../../store/chunks/debts/debt-row.js";
-import type { Duty, DutyKind, DutyReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { FileTask, FileTaskKind, FileTaskReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { byFile } from "./grouping.js";
 
 /**
  * The replicas of a file leave its notice to the coordinator for a while. A removal waits for the next ones, because
  * its notice reads all versions of the file.
  */
-const delaysMs: Readonly<Record<DutyReason, number>> = { check: 0, version: 10_000, purge: 10_000, removed: 1000 };
+const delaysMs: Readonly<Record<FileTaskReason, number>> = { check: 0, version: 10_000, purge: 10_000, removed: 1000 };
 
-/** The duties of a page share the commit that ends them. */
-const pageDuties = 256;
+/** The tasks of a page share the commit that ends them. */
+const tasksPerPage = 256;
 
 /** Enough reads at once to hide their round trips, and to let their KEEPs share commits. */
 const filesAtOnce = 32;
@@ -39,7 +39,7 @@ const lapsedEveryMsMax = 60_000;
 // The first walk needs other nodes, which usually start at the same time.
 const startDelayMs = 5_000;
 
-export interface FileDutiesOptions {
+export interface FileTasksOptions {
   readonly store: ClusterStore;
   readonly chunks: ChunkStore;
   readonly uploadLeaseMs: number;
@@ -50,17 +50,17 @@ export interface FileDutiesOptions {
   readonly ownerWalks: Pick<OwnerWalks, "check" | "announce" | "lapsed" | "owners">;
 }
 
-export class FileDuties {
-  readonly #options: FileDutiesOptions;
-  readonly #workers: Readonly<Record<DutyKind, Worker>>;
-  readonly #failures: Record<DutyKind, string> = { check: "", notice: "" };
+export class FileTasks {
+  readonly #options: FileTasksOptions;
+  readonly #workers: Readonly<Record<FileTaskKind, Worker>>;
+  readonly #failures: Record<FileTaskKind, string> = { check: "", notice: "" };
   /** Counts how often checks were added, and how often when the last complete pass began. */
   readonly #checks = { added: 1, done: 0 };
 
-  constructor(options: FileDutiesOptions) {
+  constructor(options: FileTasksOptions) {
     const { owedFiles, jobs } = options;
     this.#options = options;
-    const workerOf = (kind: DutyKind) =>
+    const workerOf = (kind: FileTaskKind) =>
       jobs
         .get("owner-checks")
         .worker({ name: `owed-${kind}s`, retryLongestMs, work: (signal) => this.#pass(kind, signal) });
@@ -73,7 +73,7 @@ export class FileDuties {
     });
   }
 
-  /** Whether a check is unfinished, or a routine duty has failed. Either may yet show that a chunk is missing. */
+  /** Whether a check is unfinished, or a routine task has failed. Either may yet show that a chunk is missing. */
   get isPending(): boolean {
     return this.#checks.done < this.#checks.added || this.obstacle !== "";
   }
@@ -87,7 +87,7 @@ export class FileDuties {
     for (const worker of Object.values(this.#workers)) worker.wake();
   }
 
-  async #pass(kind: DutyKind, signal: AbortSignal): Promise<boolean> {
+  async #pass(kind: FileTaskKind, signal: AbortSignal): Promise<boolean> {
     const { owedFiles, clock, log } = this.#options;
     const worker = this.#workers[kind];
     const checksAdded = this.#checks.added;
@@ -96,16 +96,16 @@ export class FileDuties {
     const passCounter = owedFiles.nextCounter();
     // The removals of one file can fill many pages. One sweep serves all that came before this pass.
     let swept: FileOwner | undefined;
-    const isSwept = ({ owner: { bucket, path }, reason, counter }: Duty): boolean =>
+    const isSwept = ({ owner: { bucket, path }, reason, counter }: FileTask): boolean =>
       reason === "removed" && counter < passCounter && bucket === swept?.bucket && path === swept.path;
-    for await (const page of owedFiles.pages(kind, pageDuties)) {
+    for await (const page of owedFiles.pages(kind, tasksPerPage)) {
       if (signal.aborted) return false;
-      const finished: Duty[] = [];
-      const due: Duty[] = [];
-      for (const duty of page) {
-        if (owedFiles.isConfirmed(duty) || isSwept(duty)) finished.push(duty);
-        else if (isRecent(duty.sinceMs, clock.wallMs(), delaysMs[duty.reason])) worker.wakeWithin(delaysMs.removed);
-        else due.push(duty);
+      const finished: FileTask[] = [];
+      const due: FileTask[] = [];
+      for (const task of page) {
+        if (owedFiles.isConfirmed(task) || isSwept(task)) finished.push(task);
+        else if (isRecent(task.sinceMs, clock.wallMs(), delaysMs[task.reason])) worker.wakeWithin(delaysMs.removed);
+        else due.push(task);
       }
       const tasks = byFile(due, ({ owner }) => owner).map(async ({ owner, items }) => {
         try {
@@ -132,16 +132,16 @@ export class FileDuties {
     return failure === "";
   }
 
-  async #perform(owner: FileOwner, duties: readonly Duty[], signal: AbortSignal): Promise<void> {
+  async #perform(owner: FileOwner, tasks: readonly FileTask[], signal: AbortSignal): Promise<void> {
     const { ownerWalks } = this.#options;
-    const has = (wanted: DutyReason) => duties.some(({ reason }) => reason === wanted);
+    const has = (wanted: FileTaskReason) => tasks.some(({ reason }) => reason === wanted);
     if (has("check")) await ownerWalks.check(owner, signal);
     else await ownerWalks.announce(owner, { isRemoval: has("removed"), signal });
   }
 }
 
 /** @returns a function that has every file checked that has chunks here, slowly */
-export function scheduleOwnerChecks(options: FileDutiesOptions): () => void {
+export function scheduleOwnerChecks(options: FileTasksOptions): () => void {
   const { ownerWalks, store, chunks, uploadLeaseMs, jobs } = options;
   const { ownerRound } = chunks;
   const job = jobs.get("owner-checks");
