@@ -11,14 +11,14 @@ import { createKeyAndBuckets } from "./bootstrap.js";
 import { Changes } from "./changes.js";
 import { addressAt } from "./config.js";
 import { tendDisks } from "./disks/tend-disks.js";
-import { type DutyOptions, runDuties } from "./duties.js";
+import { type BackgroundOptions, runBackgroundWork } from "./background.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { type CheckOptions, clusterObstacle, MachineCheck, type Obstacle, obstacleOfFailure } from "./machine-check.js";
 import { shortTimeout } from "./readiness.js";
 import { type Places, Roles } from "./roles.js";
 import { charterOf, usualSuperNodes } from "./super-node-choice.js";
 
-export interface ServerOptions extends CheckOptions, Omit<DutyOptions, "signal"> {
+export interface ServerOptions extends CheckOptions, Omit<BackgroundOptions, "signal"> {
   readonly places: Places;
   /** Called the first time that the machine is ready, with how many of its disks may fail. */
   readonly onReady: (disks: string | undefined) => void;
@@ -38,7 +38,7 @@ const remindEveryMs = 30_000;
 const silenceMsMax = 15_000;
 
 export class Server {
-  readonly #options: ServerOptions & DutyOptions;
+  readonly #options: ServerOptions & BackgroundOptions;
   readonly #closing = new AbortController();
   readonly #changes = new Changes();
   readonly #roles: Roles;
@@ -52,7 +52,7 @@ export class Server {
   /** Since when all probes of its DataNodes have failed. */
   #failingSinceMs: number | undefined;
   #hasBeenReady = false;
-  #duties: Promise<void> | undefined;
+  #backgroundWork: Promise<void> | undefined;
 
   constructor(options: ServerOptions) {
     this.#options = { ...options, signal: this.#closing.signal };
@@ -88,7 +88,7 @@ export class Server {
       await this.#catchUp({ isNewCluster });
       this.#hasBeenReady = true;
       const hasConsole = this.#roles.stateOf("supernode") !== undefined;
-      this.#duties = runDuties(await access.client(), { ...this.#options, hasConsole });
+      this.#backgroundWork = runBackgroundWork(await access.client(), { ...this.#options, hasConsole });
       onReady(await this.#check.diskTolerance().catch(() => undefined));
 
       while (!signal.aborted) {
@@ -104,7 +104,7 @@ export class Server {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#changes.announce();
-    await this.#duties;
+    await this.#backgroundWork;
     await this.#roles.stop();
   }
 

@@ -8,16 +8,16 @@ import type { FolderBuckets } from "./minio/adapters/folder-buckets.js";
 import { deliverEvents } from "./minio/webhooks.js";
 import { rebalanceIfNew } from "./rebalance.js";
 
-export interface DutyOptions extends ConsoleRedirectOptions {
+export interface BackgroundOptions extends ConsoleRedirectOptions {
   /** Asks all other peers for their state. Never rejects. */
   readonly askPeers: () => Promise<readonly PeerAnswer[]>;
   readonly folders: FolderBuckets | undefined;
 }
 
 /** All end with the signal. Resolves when the webhooks have stopped, which must come before the roles stop. */
-export async function runDuties(
+export async function runBackgroundWork(
   cluster: QuorumFs,
-  options: DutyOptions & { readonly hasConsole: boolean },
+  options: BackgroundOptions & { readonly hasConsole: boolean },
 ): Promise<void> {
   const { config, directory, folders, hasConsole, signal, clock, log } = options;
   if (!hasConsole) void redirectToConsole(cluster, options);
@@ -34,7 +34,7 @@ export async function runDuties(
 }
 
 /** Logs peers that belong to another cluster. That happens if several were first started without `--peers`. */
-async function reportForeignPeers({ askPeers, directory, log }: DutyOptions): Promise<void> {
+async function reportForeignPeers({ askPeers, directory, log }: BackgroundOptions): Promise<void> {
   for (const answer of await askPeers()) {
     if (!("clusterId" in answer) || [directory.clusterId, ""].includes(answer.clusterId)) continue;
     const reason = "two clusters cannot be merged; start one of the machines with an empty data directory";
