@@ -50,7 +50,7 @@ export interface BucketView {
   readonly name: string;
   /**
    * The quorums that the bucket was created with. While N changes they differ by partition, so use the voters of a
-   * `FilePlace`.
+   * `FilePlacement`.
    */
   readonly quorums: QuorumSettings;
   readonly durability: "fsync" | "memory";
@@ -112,11 +112,11 @@ const tlsModes: Readonly<Record<TlsMode, ClusterView["tlsMode"]>> = {
   [TlsMode.UNRECOGNIZED]: "required",
 };
 
-/** The places of a bucket take up to 60 KB, so they are not cached for all of 10,000 buckets. */
+/** The placements of a bucket take up to 60 KB, so they are not cached for all of 10,000 buckets. */
 const placedBucketsMax = 1000;
 
 /** The partition of a file and its voters. */
-export interface FilePlace {
+export interface FilePlacement {
   readonly partition: PartitionId;
   /** Number of the layout that changed this partition last; every vote carries it. */
   readonly layout: number;
@@ -159,9 +159,9 @@ export class ClusterView {
   readonly #bucketsByName: ReadonlyMap<string, BucketView>;
   readonly #bucketMessages: ReadonlyMap<string, Bucket>;
   readonly #firstQuorums: readonly QuorumSettings[];
-  /** A cache of places, by bucket and then by partition. It is filled on demand. */
-  readonly #places = new Map<BucketId, (FilePlace | undefined)[]>();
-  /** Shared by places with the same voters, like the assignments in {@link layoutFrom}. */
+  /** A cache of placements, by bucket and then by partition. It is filled on demand. */
+  readonly #placements = new Map<BucketId, (FilePlacement | undefined)[]>();
+  /** Shared by placements with the same voters, like the assignments in {@link layoutFrom}. */
   readonly #electorates = new Map<string, Electorate>();
   readonly #partitionsAtRisk = new Map<BucketId, ReadonlySet<number>>();
 
@@ -275,24 +275,24 @@ export class ClusterView {
   }
 
   /** Undefined while the cluster is forming. */
-  place(bucket: BucketView, path: string): FilePlace | undefined {
+  placement(bucket: BucketView, path: string): FilePlacement | undefined {
     if (!this.layout) return undefined;
-    return this.placeOf(bucket, filePartition(this.layout, bucket.id, path));
+    return this.placementOf(bucket, filePartition(this.layout, bucket.id, path));
   }
 
-  placeOf(bucket: BucketView, partition: PartitionId): FilePlace | undefined {
-    let places = this.#places.get(bucket.id);
-    if (!places) {
-      if (this.#places.size >= placedBucketsMax) this.#places.clear();
-      this.#places.set(bucket.id, (places = []));
+  placementOf(bucket: BucketView, partition: PartitionId): FilePlacement | undefined {
+    let placements = this.#placements.get(bucket.id);
+    if (!placements) {
+      if (this.#placements.size >= placedBucketsMax) this.#placements.clear();
+      this.#placements.set(bucket.id, (placements = []));
     }
-    const cached = places[partition];
+    const cached = placements[partition];
     if (cached) return cached;
     const assignment = assignmentAt(this.layout, partition);
     if (!assignment) return undefined;
-    const place = { partition, layout: assignment.layout, voters: this.#votersOf(assignment, bucket) };
-    places[partition] = place;
-    return place;
+    const placement = { partition, layout: assignment.layout, voters: this.#votersOf(assignment, bucket) };
+    placements[partition] = placement;
+    return placement;
   }
 
   #votersOf(assignment: PartitionAssignment, bucket: BucketView): Electorate {

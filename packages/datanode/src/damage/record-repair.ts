@@ -78,13 +78,13 @@ export class RecordRepair {
     if (!bucket) return "gone";
     // Its files take no votes now, but the deletion may still be called off.
     if (bucket.deleting) return "failed";
-    const place = store.view.place(bucket, file.path);
-    if (place && !place.voters.members.includes(self.id)) return "gone";
+    const placement = store.view.placement(bucket, file.path);
+    if (placement && !placement.voters.members.includes(self.id)) return "gone";
     try {
       await this.#round(bucket, file.path);
     } catch (thrown) {
       // No other replica has anything to offer, and what is left of the record still serves listings.
-      if (place?.voters.members.length === 1) return "failed";
+      if (placement?.voters.members.length === 1) return "failed";
       // A value that only this node has, without its content, can never be chosen and blocks every round. So try
       // without this node's vote. If the others have no quorum either, the record counts again.
       if (!(await replica.abandon(file))) throw thrown;

@@ -72,7 +72,7 @@ export class UndecidedVotes {
 
   /** Whether a vote that is in doubt may be shown. If not, settles it in the background. Never throws. */
   async mayShow(file: File): Promise<boolean> {
-    const holders = electorate(this.#placeOf(file)?.voters.groups.slice(0, 1) ?? []);
+    const holders = electorate(this.#placementOf(file)?.voters.groups.slice(0, 1) ?? []);
     // The vote may be all that is left of an acknowledged write, which counts for more than a snapshot.
     if (!hasQuorum(holders, "promise", (node) => this.isTrusted(file.bucket, node))) return true;
     if (await this.#isHarmless(file)) return true;
@@ -98,18 +98,18 @@ export class UndecidedVotes {
     const { self, store, replica, links } = this.#options;
     const { bucket, path } = file;
     const own = replica.acceptedOf(bucket, path);
-    const place = this.#placeOf(file);
-    if (!own || isZeroBallot(own) || !place) return true;
+    const placement = this.#placementOf(file);
+    if (!own || isZeroBallot(own) || !placement) return true;
     const isAbsent = !this.isTrusted(bucket, self.id);
     const isAsHigh = (ballot: Ballot | undefined) => ballot !== undefined && compareBallots(ballot, own) >= 0;
     const states = new Map<NodeId, ReplicaState | undefined>();
     const proves = (state: ReplicaState): boolean =>
       (isAbsent && (sameBallot(state.accepted, own) || isAsHigh(state.committed))) ||
-      hasQuorum(place.voters, "write", (node) => isAsHigh(states.get(node)?.accepted));
+      hasQuorum(placement.voters, "write", (node) => isAsHigh(states.get(node)?.accepted));
 
-    const target = { bucket, path, layout: place.layout, epoch: store.view.buckets.get(bucket)?.snapshots?.epoch };
+    const target = { bucket, path, layout: placement.layout, epoch: store.view.buckets.get(bucket)?.snapshots?.epoch };
     const vote = { target, request: { kind: "read", withContent: false }, requestId: noRequestId } as const;
-    const nodes = place.voters.members.filter((node) => this.isTrusted(bucket, node));
+    const nodes = placement.voters.members.filter((node) => this.isTrusted(bucket, node));
     if (nodes.length === 0) return false;
     return await new Promise((resolve) => {
       const count = (node: NodeId, reply: ReplicaReply | undefined): void => {
@@ -133,10 +133,10 @@ export class UndecidedVotes {
     );
   }
 
-  #placeOf({ bucket: id, path }: File) {
+  #placementOf({ bucket: id, path }: File) {
     const { view } = this.#options.store;
     const bucket = view.buckets.get(id);
-    return bucket && view.place(bucket, path);
+    return bucket && view.placement(bucket, path);
   }
 
   #missedEpoch(bucket: BucketId, node: NodeId): number | undefined {

@@ -122,11 +122,11 @@ class Replicas {
   }
 
   #settle(request: SettleRequest, done: Done<SettleResult>): () => void {
-    const place = this.#view.place(request.bucket, request.path);
-    if (!place) throw new Error("the layout has one partition");
+    const placement = this.#view.placement(request.bucket, request.path);
+    if (!placement) throw new Error("the layout has one partition");
     this.rounds += 1;
     const machine = new Mutation({
-      voters: place.voters,
+      voters: placement.voters,
       self: { node: nodeId(1), incarnation: 1 },
       intent: { kind: "identity", orTombstone: request.orTombstone ?? false },
       condition: { kind: "none" },
@@ -140,7 +140,7 @@ class Replicas {
     const end = (outcome: MutationOutcome) => {
       if (outcome.kind === "applied") {
         const { value, ballot, acknowledged } = outcome;
-        done(undefined, { value, ballot, acknowledged, place });
+        done(undefined, { value, ballot, acknowledged, placement });
       } else done(new QuorumError({ code: "quorum_unavailable", message: outcome.kind }), undefined);
     };
     const perform = (effects: Effects<MutationOutcome>): void => {

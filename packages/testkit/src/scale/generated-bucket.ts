@@ -184,9 +184,9 @@ export class GeneratedBucket {
         assert(clock.nowMs() < deadlineMs, "a page must end before its deadline");
         counts.reads += 1;
         const value = bucket.id === files ? this.#heads.get(path) : undefined;
-        const place = view.place(bucket, path);
-        assert(value !== undefined && place !== undefined, "only the replicas of a head can disagree");
-        return clock.after(readMs, () => done(undefined, { value, holders: [], place }));
+        const placement = view.placement(bucket, path);
+        assert(value !== undefined && placement !== undefined, "only the replicas of a head can disagree");
+        return clock.after(readMs, () => done(undefined, { value, holders: [], placement }));
       },
     };
     const lister = new Lister({ store: { view }, ranges, coordinator: reader, clock, refresh: async () => undefined });
@@ -196,7 +196,7 @@ export class GeneratedBucket {
   /** @param values one for each replica */
   #store(bucket: BucketId, path: string, values: readonly Value[]): void {
     const key = recordKey(bucket, path);
-    const [text, members] = [textOf(key.bytes), this.#view.place(this.#bucket(bucket), path)?.voters.members];
+    const [text, members] = [textOf(key.bytes), this.#view.placement(this.#bucket(bucket), path)?.voters.members];
     let bytes: Buffer | undefined;
     for (const [index, value] of values.entries()) {
       const register = { promised: value.version, accepted: value.version, value };

@@ -99,7 +99,7 @@ function viewOf({ crowded = false, holders = [4, 5, 6], fourAndFive = {} } = {})
     buckets: new Map([[1, bucket]]),
     shardTables: [{ scheme, nodes: holders, crowded }],
     layout: { number: 1, partitions: [{ nodes: [1, 2, 3], joining: [] }] },
-    placeOf: () => ({ voters: electorate([{ members: [1, 2, 3], read: 2, write: 2 }]) }),
+    placementOf: () => ({ voters: electorate([{ members: [1, 2, 3], read: 2, write: 2 }]) }),
   };
 }
 

@@ -55,9 +55,9 @@ async function report(
   finds: { read?: Value; settle?: Value },
 ) {
   const { view, bucket } = scopeOf();
-  const place = view.place(bucket, "a");
-  assert(place !== undefined, "the view has a layout");
-  const found = (value?: Value) => value && { value, place, holders: [], acknowledged: [], ballot: undefined };
+  const placement = view.placement(bucket, "a");
+  assert(placement !== undefined, "the view has a layout");
+  const found = (value?: Value) => value && { value, placement, holders: [], acknowledged: [], ballot: undefined };
   const coordinator: Parameters<Feed["settledValue"]>[0] = {
     read: (_request, done) => (done(undefined, found(finds.read)), () => undefined),
     settle: (_request, done) => (done(undefined, found(finds.settle)), () => undefined),

@@ -175,7 +175,7 @@ export class Timekeeper {
 
   #needsOtherMachine(bucket: BucketView, path: string): boolean {
     const { self, store } = this.#options.local;
-    const voters = store.view.place(bucket, path)?.voters;
+    const voters = store.view.placement(bucket, path)?.voters;
     const nodes = [...store.view.nodes.values()];
     const own = byClock(nodes).find((group) => group.some(({ id }) => id === self.id));
     if (!voters || !own) return false;

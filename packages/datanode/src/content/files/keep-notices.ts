@@ -148,7 +148,7 @@ export class KeepNotices {
       this.#cancelConfirming = undefined;
       for (const node of this.#confirmations.keys()) this.#sendConfirmations(node);
     });
-    for (const node of view.place(bucket, owner.path)?.voters.members ?? []) {
+    for (const node of view.placement(bucket, owner.path)?.voters.members ?? []) {
       if (view.nodes.get(node)?.state === "down") continue;
       const confirmations = this.#confirmations.getOrInsert(node, []);
       if (confirmations.push(confirmation) === confirmationsMax) this.#sendConfirmations(node);
@@ -228,10 +228,10 @@ class NoticeQueue {
   }
 
   add(notice: KeepNotice, done: Done): void {
-    // Notices with `adds` do not supersede each other, so each version gets a place of its own in the queue. One that
+    // Notices with `adds` do not supersede each other, so each version gets an entry of its own in the queue. One that
     // closes nothing may come from a retry with other chunks, and must not inherit what another closes.
-    const place = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}${notice.closed ? "!" : ""}` : "";
-    const name = `${place}/${notice.owner.bucket}/${notice.owner.path}`;
+    const variant = notice.adds ? `${notice.version.counter}${notice.check ? "?" : ""}${notice.closed ? "!" : ""}` : "";
+    const name = `${variant}/${notice.owner.bucket}/${notice.owner.path}`;
     const queued = this.#waiting.get(name);
     const newest = queued && compareBallots(queued.notice.version, notice.version) > 0 ? queued.notice : notice;
     const rangeCount = this.#rangeCount - (queued?.notice.ranges.length ?? 0) + newest.ranges.length;

@@ -323,7 +323,7 @@ export class VersionedChanges {
       return undefined;
     }
     if (outcome.kind === "condition_failed") throw refusalError(run, plan.refusal, outcome);
-    const { value, version, replaced, acknowledged, place } = outcome;
+    const { value, version, replaced, acknowledged, placement } = outcome;
     this.#clears.drop(nameOf(bucket.id, path));
     const mayPurgeMore = run.change.kind === "purge" && blockOf(value).id !== 0;
     await this.#bestEffort(run, () => (mayPurgeMore ? this.#finishSoon(run, value) : this.#finish(run, value, signal)));
@@ -331,7 +331,7 @@ export class VersionedChanges {
     const { id, chunksRemovedAt = 0 } = blockOf(value);
     if (chunksRemovedAt >= version || (id === 0 && !replaced)) onChunksRemoved({ bucket: bucket.id, path });
     const changed = replaced ? target : targetOfEarlierAttempt(run.change, target, outcome);
-    return { value, version, replaced, acknowledged, place, target: changed };
+    return { value, version, replaced, acknowledged, placement, target: changed };
   }
 
   async #plan(run: RunningChange, head: Value | undefined): Promise<{ plan: ChangePlan; target: Value | undefined }> {

@@ -263,9 +263,9 @@ function layoutChanged(cause: QuorumError): QuorumError {
 }
 
 function votersOf(view: ClusterView, bucket: BucketView, path: string) {
-  const place = view.place(bucket, path);
-  assert(place !== undefined, "a view with a layout must place every file");
-  return place.voters;
+  const placement = view.placement(bucket, path);
+  assert(placement !== undefined, "a view with a layout must place every file");
+  return placement.voters;
 }
 
 /** The paths that must be read. Skips those whose common prefix already has a live file. */

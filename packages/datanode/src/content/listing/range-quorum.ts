@@ -337,7 +337,7 @@ function bucketVotersOf(view: ClusterView, bucket: BucketView): BucketVoters {
   const distinct = new Map<string, Electorate>();
   const byNode = new Map<NodeId, { electorates: Electorate[]; partitions: number }>();
   for (const partition of assignments.keys()) {
-    const voters = view.placeOf(bucket, partition as PartitionId)?.voters;
+    const voters = view.placementOf(bucket, partition as PartitionId)?.voters;
     if (!voters) continue;
     const key = voters.groups
       .map(({ members, read }) => `${read} of ${members.toSorted((a, b) => a - b).join()}`)

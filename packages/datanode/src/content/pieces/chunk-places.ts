@@ -11,8 +11,8 @@ export interface ChunkName {
 
 /** A chunk's replicas and quorum sizes. @throws QuorumError `unavailable` without a layout */
 export function chunkVoters(view: ClusterView, bucket: BucketView, { upload, index }: ChunkName): Electorate {
-  const place = view.placeOf(bucket, chunkPartition(view.layout, upload, index));
-  if (place) return place.voters;
+  const placement = view.placementOf(bucket, chunkPartition(view.layout, upload, index));
+  if (placement) return placement.voters;
   throw new QuorumError({ code: "unavailable", message: view.forming ?? "this DataNode has no layout yet" });
 }
 

@@ -165,7 +165,7 @@ export class RowCopier {
   #isOnlyCopy({ bucket: id, path }: FileOwner): boolean {
     const { view } = this.#options.local.store;
     const bucket = view.buckets.get(id);
-    return bucket !== undefined && view.place(bucket, path)?.voters.groups[0]?.members.length === 1;
+    return bucket !== undefined && view.placement(bucket, path)?.voters.groups[0]?.members.length === 1;
   }
 }
 

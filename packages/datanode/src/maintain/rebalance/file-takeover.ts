@@ -163,7 +163,7 @@ export class FileTakeover {
     return new Promise((resolve, reject) => {
       coordinator.settle({ bucket, path, deadlineMs, via: "transfer" }, (error, settled) => {
         if (!settled) return reject(QuorumError.from(error));
-        if (settled.place.layout !== layout) return reject(layoutChangedError(settled.place.layout));
+        if (settled.placement.layout !== layout) return reject(layoutChangedError(settled.placement.layout));
         resolve(settled.value ? contentBytesOf(settled.value) : 0);
       });
     });

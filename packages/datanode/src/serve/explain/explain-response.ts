@@ -20,7 +20,7 @@ export function voteOf(options: {
 }): ReplicaVote {
   const { node, file, judgement, census, nodes } = options;
   const { copy, failure = "", latencyMs = 0 } = file.inspected.get(node) ?? {};
-  const [current, joining] = file.place.voters.groups;
+  const [current, joining] = file.placement.voters.groups;
   const { wanted = 0, held = 0 } = census.get(node) ?? {};
   return {
     node,

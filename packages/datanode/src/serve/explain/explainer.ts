@@ -91,8 +91,8 @@ export class Explainer {
 
   async #answer(file: InspectedFile, signal: CancelSignal): Promise<ExplainResponse> {
     const { store, self } = this.#options;
-    const { bucket, place, layoutNumber, inspected } = file;
-    const { voters, partition } = place;
+    const { bucket, placement, layoutNumber, inspected } = file;
+    const { voters, partition } = placement;
     const testimonies = new Map([...inspected].map(([node, { testimony }]) => [node, testimony]));
     const judgement = judge(voters, testimonies);
     // A damaged copy that still reports a ballot has an intact record: only its content is damaged.
@@ -131,7 +131,7 @@ export class Explainer {
 
   /** Finds out which nodes have the file's chunks. */
   async #census(
-    { bucket, path, place, inspected }: InspectedFile,
+    { bucket, path, placement, inspected }: InspectedFile,
     { verdict, finding, holders }: Judgement,
     signal: CancelSignal,
   ): Promise<Census & { readonly spareNodes?: number | undefined; readonly reasons: readonly string[] }> {
@@ -139,7 +139,7 @@ export class Explainer {
     const { value } = finding;
     if (verdict === "no_quorum" || value?.kind !== "live" || value.size <= inlineBytesMax) return noChunks;
     try {
-      const target = { bucket: bucket.id, path, layout: place.layout, epoch: bucket.snapshots?.epoch };
+      const target = { bucket: bucket.id, path, layout: placement.layout, epoch: bucket.snapshots?.epoch };
       const bytes = await this.#manifestOf(value, holders, target);
       const unreachableNodes = new Map(
         [...inspected].flatMap(([node, { copy, failure }]) => (copy ? [] : [[node, failure] as const])),
@@ -153,7 +153,8 @@ export class Explainer {
         unreachableNodes,
       };
       const census = await takeChunkCensus(this.#options, censusFile, signal);
-      const spareNodes = census.protection && Math.min(census.protection.spareNodes, spareVotes(place.voters, holders));
+      const spareNodes =
+        census.protection && Math.min(census.protection.spareNodes, spareVotes(placement.voters, holders));
       return { ...census, spareNodes, reasons: censusSentences(census, spareNodes) };
     } catch (thrown) {
       const reason = `Could not find out which nodes have its chunks: ${QuorumError.from(thrown).message}.`;

@@ -1,7 +1,7 @@
 import { type CancelSignal, type Clock, type NodeId, QuorumError, type Testimony } from "@quorumfs/core";
 import { CopyState, type ReplicaCopy, ReplicaServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { BucketView, FilePlacement } from "../../cluster/cluster-view.js";
 import type { Peers } from "../../cluster/peers.js";
 import type { VoteLinks } from "../../vote/coordinator/vote-links.js";
 import type { Inspector } from "./inspector.js";
@@ -37,7 +37,7 @@ export interface InspectedReplica {
 export interface InspectedFile {
   readonly bucket: BucketView;
   readonly path: string;
-  readonly place: FilePlace;
+  readonly placement: FilePlacement;
   readonly layoutNumber: number;
   readonly inspected: ReadonlyMap<NodeId, InspectedReplica>;
 }
@@ -55,16 +55,16 @@ export class ReplicaInspection {
     const { store, follow } = this.#options;
     for (let attempt = 1; ; attempt += 1) {
       const { view } = store;
-      const place = view.place(bucket, path);
-      if (!place)
+      const placement = view.placement(bucket, path);
+      if (!placement)
         throw new QuorumError({ code: "unavailable", message: view.forming ?? "this DataNode has no layout yet" });
-      const target = { bucket: bucket.id, path, layout: place.layout };
+      const target = { bucket: bucket.id, path, layout: placement.layout };
       const answers = await Promise.all(
-        place.voters.members.map(async (node) => [node, await this.#inspect(node, target, signal)] as const),
+        placement.voters.members.map(async (node) => [node, await this.#inspect(node, target, signal)] as const),
       );
       const isOutdated = answers.some(([, answer]) => answer.isOutdated);
       if (!isOutdated || attempt === attemptsMax) {
-        return { bucket, path, place, layoutNumber: view.layoutNumber, inspected: new Map(answers) };
+        return { bucket, path, placement, layoutNumber: view.layoutNumber, inspected: new Map(answers) };
       }
       await follow();
     }

@@ -157,7 +157,7 @@ export class FileDispatcher {
           finish(withRequestId(error, requestId), undefined);
           return;
         }
-        const { value, version, acknowledged, place, uploadMayBeUnused } = result;
+        const { value, version, acknowledged, placement, uploadMayBeUnused } = result;
         const { size, etag, attributes } = intent;
         // The file may have been overwritten since an earlier attempt; report the version that this request wrote.
         const isCurrent = version === value.version.counter;
@@ -166,7 +166,7 @@ export class FileDispatcher {
         if (result.versionId !== undefined) file.versionId = result.versionId;
         finish(undefined, {
           $case: "put",
-          value: { file, vote: voteOf(bucket, place, acknowledged), uploadMayBeUnused },
+          value: { file, vote: voteOf(bucket, placement, acknowledged), uploadMayBeUnused },
         });
       });
     });
@@ -187,15 +187,15 @@ export class FileDispatcher {
           finish(withRequestId(error, params.requestId), undefined);
           return;
         }
-        const { version, versionId, place, acknowledged } = result;
-        const vote = voteOf(bucket, place, acknowledged);
+        const { version, versionId, placement, acknowledged } = result;
+        const vote = voteOf(bucket, placement, acknowledged);
         finish(undefined, { $case: "delete", value: { version, vote, versionId } });
       });
     });
   }
 
   #get(request: GetRequest, call: Call, done: Done<FileResult>): CancelOperation {
-    return this.#read(request, { withContent: true, call }, done, (bucket, { value, holders, place }) => {
+    return this.#read(request, { withContent: true, call }, done, (bucket, { value, holders, placement }) => {
       const file = fileInfo(request.path, value, bucket);
       const refusal = ciphertextRefusal(request, file);
       if (refusal) return refusal;
@@ -203,16 +203,19 @@ export class FileDispatcher {
       const { content, manifest, manifestTag } = contentFields(bucket.id, value, request.knownManifest);
       const isKnown = manifestTag !== undefined && manifestTag === request.knownManifest;
       assert(value.content.kind !== "omitted" || isKnown, "a read that asked for content must return it");
-      return { $case: "get", value: { file, content, vote: voteOf(bucket, place, holders), manifest, manifestTag } };
+      return {
+        $case: "get",
+        value: { file, content, vote: voteOf(bucket, placement, holders), manifest, manifestTag },
+      };
     });
   }
 
   #stat(request: StatRequest, call: Call, done: Done<FileResult>): CancelOperation {
-    return this.#read(request, { withContent: false, call }, done, (bucket, { value, holders, place }) => {
+    return this.#read(request, { withContent: false, call }, done, (bucket, { value, holders, placement }) => {
       const file = fileInfo(request.path, value, bucket);
       return {
         $case: "stat",
-        value: { file: request.encryptionOnly ? encryptionOnly(file) : file, vote: voteOf(bucket, place, holders) },
+        value: { file: request.encryptionOnly ? encryptionOnly(file) : file, vote: voteOf(bucket, placement, holders) },
       };
     });
   }

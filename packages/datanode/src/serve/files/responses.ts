@@ -22,7 +22,7 @@ import {
   type Vote,
 } from "@quorumfs/proto";
 import { lockToWire } from "@quorumfs/rpc";
-import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { BucketView, FilePlacement } from "../../cluster/cluster-view.js";
 import { Hex } from "../../observe/hex.js";
 import type { ListPage } from "../../content/listing/lister.js";
 import { packFiles } from "../../content/listing/packed-files.js";
@@ -78,10 +78,10 @@ function mutableCopy(attributes: ReadonlyMap<string, string>): Map<string, strin
   return attributes.size === 0 ? noAttributes : new Map(attributes);
 }
 
-export function voteOf(bucket: BucketView, place: FilePlace, nodes: readonly NodeId[]): Vote {
+export function voteOf(bucket: BucketView, placement: FilePlacement, nodes: readonly NodeId[]): Vote {
   return {
     nodes: [...nodes],
-    replicas: [...place.voters.members],
+    replicas: [...placement.voters.members],
     durability: bucket.durability === "memory" ? Durability.DURABILITY_MEMORY : Durability.DURABILITY_FSYNC,
   };
 }

@@ -116,7 +116,7 @@ export class VersionCalls {
     const forbidden = scope.call.checkTags?.(found && !blockOf(found.value).isMarker ? found.value : undefined);
     if (forbidden) throw forbidden;
     if (!found) throw versionNotFound(displayName, versionId || undefined);
-    const { value, holders, place, isEntry = false } = found;
+    const { value, holders, placement, isEntry = false } = found;
     if (blockOf(value).isMarker) throw deleteMarkerError(displayName, blockOf(value));
     if (snapshot !== undefined && scope.call.checkTags) await this.#checkPresentTags(path, value, scope);
     const refusal = withContent && ciphertextRefusal(request, value);
@@ -124,7 +124,7 @@ export class VersionCalls {
     return {
       file: snapshot === undefined ? versionInfo(path, value, { isEntry }) : snapshotFileInfo(path, value),
       ...contentFields(bucket.id, value, known),
-      vote: voteOf(bucket, place, holders),
+      vote: voteOf(bucket, placement, holders),
     };
   }
 
@@ -150,7 +150,7 @@ export class VersionCalls {
         bucket.versioning || snapshot
           ? await changes.change({ ...file, change, snapshot, checkTarget: call.checkTags }, signal)
           : await this.#changeUnversioned(file, change, signal);
-      const vote = voteOf(bucket, changed.place, changed.acknowledged);
+      const vote = voteOf(bucket, changed.placement, changed.acknowledged);
       const deleteMarker = blockOf(changed.target).isMarker ?? false;
       const info = changedInfo(request, change, changed);
       if (change.kind === "restore") info.versionId = await history.idOfCreated(file, changed, signal);

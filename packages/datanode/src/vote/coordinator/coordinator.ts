@@ -23,7 +23,7 @@ import {
   transferVoters,
   type Value,
 } from "@quorumfs/core";
-import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { BucketView, FilePlacement } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
 import { nameOf } from "../../store/records/file-name.js";
 import type { LocalReplica } from "../replica/local-replica.js";
@@ -142,8 +142,8 @@ export class Coordinator {
       mayHaveRun,
       mayReplaceLost: mayReplaceLost(request.intent.kind, request.condition),
       ifEpochEnded: request.intent.kind === "identity" ? undefined : outdated,
-      machineFor: (place, mayHaveRunNow, isLost) =>
-        this.#createMutation(request, place, { file, mayHaveRun: mayHaveRunNow, isLost }),
+      machineFor: (placement, mayHaveRunNow, isLost) =>
+        this.#createMutation(request, placement, { file, mayHaveRun: mayHaveRunNow, isLost }),
       onEnd: (end) => {
         this.#deadlines.forget(slot);
         this.#keepPromise(file, end);
@@ -177,7 +177,7 @@ export class Coordinator {
       requestId,
       tracer,
       mayHaveRun: false,
-      machineFor: (place) => this.#createReading(request, place),
+      machineFor: (placement) => this.#createReading(request, placement),
       onEnd: (end) => {
         this.#deadlines.forget(slot);
         reportReadEnd(request, end, done);
@@ -231,7 +231,7 @@ export class Coordinator {
   /** Whether a write quorum of the file's replicas may have room, if these nodes have none. */
   hasRoomWithout(isFull: (node: NodeId) => boolean, { bucket, path }: Pick<MutateRequest, "bucket" | "path">): boolean {
     const { store, links } = this.#options;
-    const voters = store.view.place(bucket, path)?.voters;
+    const voters = store.view.placement(bucket, path)?.voters;
     return !voters || hasQuorum(voters, "write", (voter) => !isFull(voter) && !links.full.has(voter));
   }
 
@@ -242,36 +242,36 @@ export class Coordinator {
     if (intent.content.kind === "manifest") return undefined;
     const { full } = this.#options.links;
     if (full.isEmpty) return undefined;
-    const voters = this.#options.store.view.place(bucket, path)?.voters;
+    const voters = this.#options.store.view.placement(bucket, path)?.voters;
     if (!voters || hasQuorum(voters, "write", (node) => !full.has(node))) return undefined;
     return noRoomError(voters, (node) => full.has(node));
   }
 
   #createMutation(
     request: ChangeRequest,
-    place: FilePlace,
+    placement: FilePlacement,
     attempt: { readonly file: string; readonly mayHaveRun: boolean; readonly isLost: boolean },
   ): Mutation {
     const { self, replica, clock } = this.#options;
     const { intent, condition, requestId, mayBeRepeated, seenVersion, bucket, path } = request;
     const nowMs = request.modifiedAtMs ?? clock.wallMs();
     // A transfer is the round by which a joining node takes a file over. It is an ordinary one if nothing is moving.
-    const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(place.voters);
+    const isTransfer = intent.kind === "identity" && intent.transfer === true && isJoint(placement.voters);
     const counterHint = replica.counterHint(bucket.id, path);
     const kept = this.#keptPromises.take(attempt.file, () => replica.registerHint(bucket.id, path));
-    const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, place);
-    const isRepair = request.via === "repair" && place.voters.members.includes(self.id);
-    const voters = isRepair ? repairVoters(place.voters, self.id) : place.voters;
+    const seemsNew = !attempt.mayHaveRun && this.#seemsNew(attempt.file, placement);
+    const isRepair = request.via === "repair" && placement.voters.members.includes(self.id);
+    const voters = isRepair ? repairVoters(placement.voters, self.id) : placement.voters;
     // A proposal that cannot win makes the file unreadable until W nodes are back. So if in doubt, ask them first.
     const mayWin = isRepair || hasQuorum(voters, "write", this.#seemsUp);
     return new Mutation({
-      voters: isTransfer ? transferVoters(place.voters) : mayWin ? voters : cautiousVoters(voters),
-      lostVoters: this.#lostVoters(place),
+      voters: isTransfer ? transferVoters(placement.voters) : mayWin ? voters : cautiousVoters(voters),
+      lostVoters: this.#lostVoters(placement),
       self: self.proposer,
       intent:
         intent.kind === "identity"
           ? // If the one other replica has no record, it may have lost that too, and a tombstone would hide the loss.
-            { ...intent, transfer: isTransfer, orTombstone: intent.orTombstone === true && voters === place.voters }
+            { ...intent, transfer: isTransfer, orTombstone: intent.orTombstone === true && voters === placement.voters }
           : intent,
       // A lost file counts as one that exists, so that it can be deleted.
       condition: attempt.isLost ? { kind: "none" } : condition,
@@ -286,7 +286,7 @@ export class Coordinator {
       // A kept promise is for proposing a new value. An identity round must read the current one first.
       kept: intent.kind === "identity" || !mayWin ? undefined : kept,
       seemsNew: seemsNew && mayWin,
-      seemsUnanimous: intent.kind === "delete" && mayWin && this.#seemsUnanimous(request, place),
+      seemsUnanimous: intent.kind === "delete" && mayWin && this.#seemsUnanimous(request, placement),
       nowMs: Math.trunc(nowMs),
       originMs: request.origin?.modifiedAtMs,
     });
@@ -297,7 +297,7 @@ export class Coordinator {
     return links.isConnected(node) && store.view.nodes.get(node)?.state !== "down";
   };
 
-  #lostVoters({ voters }: FilePlace): readonly NodeId[] | undefined {
+  #lostVoters({ voters }: FilePlacement): readonly NodeId[] | undefined {
     if (!isJoint(voters)) return undefined;
     const { nodes } = this.#options.store.view;
     return voters.members.filter((node) => nodes.get(node)?.isLost);
@@ -307,39 +307,39 @@ export class Coordinator {
    * A failed CREATE leaves the outcome unknown, unlike a failed PREPARE. So it is tried only when it is likely to
    * succeed.
    */
-  #seemsNew(file: string, { voters }: FilePlace): boolean {
+  #seemsNew(file: string, { voters }: FilePlacement): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
     return replica.isNew(file) && hasCaughtUp() && links.areConnected(voters.members);
   }
 
   /** The same goes for REPLACE. A promise beside the record shows that another coordinator is at work on the file. */
-  #seemsUnanimous({ bucket, path }: FileRequest, { voters }: FilePlace): boolean {
+  #seemsUnanimous({ bucket, path }: FileRequest, { voters }: FilePlacement): boolean {
     const { replica, links, hasCaughtUp } = this.#options;
     const file = replica.cachedState(bucket.id, path);
     if (file?.record?.isTombstone !== false || file.promise !== "none") return false;
     return hasCaughtUp() && links.areConnected(voters.members);
   }
 
-  #createReading(request: ReadRequest, place: FilePlace): Reading | RelaxedReading {
+  #createReading(request: ReadRequest, placement: FilePlacement): Reading | RelaxedReading {
     const { self, replica, clock } = this.#options;
     const { withContent, consistency } = request;
-    if (consistency === "relaxed") return new RelaxedReading({ nodes: this.#nearestFirst(place), withContent });
-    const lostVoters = this.#lostVoters(place);
+    if (consistency === "relaxed") return new RelaxedReading({ nodes: this.#nearestFirst(placement), withContent });
+    const lostVoters = this.#lostVoters(placement);
     const nowMs = Math.trunc(clock.wallMs());
-    return new Reading(new ReadingParams({ request, place, lostVoters, self, replica, nowMs }));
+    return new Reading(new ReadingParams({ request, placement, lostVoters, self, replica, nowMs }));
   }
 
   /**
    * Orders the file's replicas: this node, then those that are up. Joining nodes are left out, since they may lack the
    * file.
    */
-  #nearestFirst(place: FilePlace): readonly NodeId[] {
+  #nearestFirst(placement: FilePlacement): readonly NodeId[] {
     const { links, store } = this.#options;
     const rank = (node: NodeId) => {
       if (links.isLocal(node)) return 0;
       return store.view.nodes.get(node)?.state === "up" ? 1 : 2;
     };
-    return [...links.fastestFirst(place.voters.groups[0]?.members ?? place.voters.members)].sort(
+    return [...links.fastestFirst(placement.voters.groups[0]?.members ?? placement.voters.members)].sort(
       (a, b) => rank(a) - rank(b),
     );
   }
@@ -377,14 +377,14 @@ class ReadingParams implements ReadingRequest {
 
   constructor(options: {
     readonly request: ReadRequest;
-    readonly place: FilePlace;
+    readonly placement: FilePlacement;
     readonly lostVoters: ReadingRequest["lostVoters"];
     readonly self: LocalNode;
     readonly replica: LocalReplica;
     readonly nowMs: number;
   }) {
-    const { request, place, self, replica, nowMs } = options;
-    this.voters = place.voters;
+    const { request, placement, self, replica, nowMs } = options;
+    this.voters = placement.voters;
     this.lostVoters = options.lostVoters;
     this.self = self.proposer;
     this.withContent = request.withContent;

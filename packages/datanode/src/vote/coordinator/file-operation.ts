@@ -7,7 +7,7 @@ import {
   type RegisterOperation,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
-import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { BucketView, FilePlacement } from "../../cluster/cluster-view.js";
 import type { Epochs } from "../../cluster/epochs.js";
 import type { Expiring } from "./deadlines.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
@@ -35,7 +35,12 @@ export interface OperationContext {
 /** How a {@link FileOperation} ended: with its state machine's outcome, or with an error from the shell. */
 export type OperationEnd<Outcome> =
   | { readonly error: QuorumError; readonly outcome?: undefined }
-  | { readonly error?: undefined; readonly outcome: Outcome; readonly place: FilePlace; readonly layoutNumber: number };
+  | {
+      readonly error?: undefined;
+      readonly outcome: Outcome;
+      readonly placement: FilePlacement;
+      readonly layoutNumber: number;
+    };
 
 export interface FileOperationOptions<Outcome> {
   /** The kind of operation that it counts as in the metrics. */
@@ -52,7 +57,7 @@ export interface FileOperationOptions<Outcome> {
   /** For a change, which is valid only in the epoch of `bucket`: its outcome once that has ended. */
   readonly ifEpochEnded?: ((mayHaveRun: boolean) => Outcome) | undefined;
   /** Creates the core state machine for one attempt. */
-  readonly machineFor: (place: FilePlace, mayHaveRun: boolean, isLost: boolean) => RegisterOperation<Outcome>;
+  readonly machineFor: (placement: FilePlacement, mayHaveRun: boolean, isLost: boolean) => RegisterOperation<Outcome>;
   /** Called once. */
   readonly onEnd: (end: OperationEnd<Outcome>) => void;
 }
@@ -103,29 +108,29 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
   start(): void {
     const { store, epochs, links, clock, pauses, hedges, votes } = this.#context;
     const { operation, bucket, path, requestId, tracer, machineFor, ifEpochEnded } = this.#options;
-    const place = store.view.place(bucket, path);
+    const placement = store.view.placement(bucket, path);
     const { layoutNumber } = store.view;
-    if (!place) {
+    if (!placement) {
       this.#fail("unavailable", store.view.forming ?? "this DataNode has no layout yet");
       return;
     }
     const epoch = (this.#epoch = epochs.of(bucket.id));
     if (ifEpochEnded && epoch !== undefined && epoch !== bucket.snapshots?.epoch)
-      return this.#onDone(ifEpochEnded(this.#mayHaveRun), place, layoutNumber);
+      return this.#onDone(ifEpochEnded(this.#mayHaveRun), placement, layoutNumber);
     this.#state = "running";
     this.#attempts += 1;
     this.#run = new OperationRun<Outcome>({
-      machine: machineFor(place, this.#mayHaveRun, this.#isLost),
-      target: { bucket: bucket.id, path, layout: place.layout, epoch },
+      machine: machineFor(placement, this.#mayHaveRun, this.#isLost),
+      target: { bucket: bucket.id, path, layout: placement.layout, epoch },
       requestId,
       links,
       clock,
       pauses,
       hedges,
-      voters: place.voters,
+      voters: placement.voters,
       tracer,
       counts: votes.of(operation),
-      onDone: (outcome) => this.#onDone(outcome, place, layoutNumber),
+      onDone: (outcome) => this.#onDone(outcome, placement, layoutNumber),
     });
     this.#run.start();
   }
@@ -157,12 +162,12 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
     this.#fail("cancelled", "cancelled by the caller");
   }
 
-  #onDone(outcome: Outcome, place: FilePlace, layoutNumber: number): void {
+  #onDone(outcome: Outcome, placement: FilePlacement, layoutNumber: number): void {
     if (outcome.kind === "stale_layout" && this.#attempts < attemptsMax) {
       this.#mayHaveRun = outcome.mayHaveRun;
       this.#state = "refreshing";
       this.#context.votes.of(this.#options.operation).restarted += 1;
-      void this.#followLayout(outcome.layout, place);
+      void this.#followLayout(outcome.layout, placement);
       return;
     }
     const hadNoEffect = outcome.kind === "contended" || outcome.kind === "quorum_unavailable";
@@ -171,11 +176,11 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
       this.#fail("unknown_outcome", "the layout changed during the vote, so the change may or may not take effect");
       return;
     }
-    const holders = place.voters.groups[0]?.members;
+    const holders = placement.voters.groups[0]?.members;
     if (hadNoEffect && holders?.length === 1 && holders[0] === this.#run?.damagedNode) return this.#onLost();
     this.#state = "ended";
     if (outcome.kind === "contended") this.#context.votes.of(this.#options.operation).contended += 1;
-    this.#options.onEnd({ outcome, place, layoutNumber });
+    this.#options.onEnd({ outcome, placement, layoutNumber });
   }
 
   #onLost(): void {
@@ -188,13 +193,14 @@ export class FileOperation<Outcome extends ReadingOutcome | MutationOutcome | Co
     this.#options.onEnd({ error: lostFileError(`${bucket.name}/${path}`) });
   }
 
-  async #followLayout(layout: number, place: FilePlace): Promise<void> {
+  async #followLayout(layout: number, placement: FilePlacement): Promise<void> {
     const { store, epochs, refresh, clock } = this.#context;
     const { bucket, tracer } = this.#options;
     const sinceMs = clock.nowMs();
     try {
       // A replica that refuses a vote of its own layout has closed or left the vote's epoch.
-      const lacksEpoch = layout === place.layout && epochs.of(bucket.id) === this.#epoch && !epochs.pauseOf(bucket.id);
+      const lacksEpoch =
+        layout === placement.layout && epochs.of(bucket.id) === this.#epoch && !epochs.pauseOf(bucket.id);
       if (store.view.layoutNumber < layout || lacksEpoch) await refresh();
       const pause = epochs.pauseOf(bucket.id);
       if (pause) await pause;

@@ -13,7 +13,7 @@ import type {
   Value,
   VersionLock,
 } from "@quorumfs/core";
-import type { BucketView, FilePlace } from "../../cluster/cluster-view.js";
+import type { BucketView, FilePlacement } from "../../cluster/cluster-view.js";
 import type { OperationTracer } from "../../observe/tracing/operation-tracer.js";
 
 /** Called once with the result of an operation. */
@@ -68,7 +68,7 @@ export interface UpdateRequest extends Omit<MutateRequest, "intent"> {
 
 /** The outcomes of an update that its caller handles; the others are errors. `outdated`: it must be planned again. */
 export type UpdateResult = Extract<MutationOutcome, { kind: "applied" | "condition_failed" | "outdated" }> & {
-  readonly place: FilePlace;
+  readonly placement: FilePlacement;
 };
 
 export interface MutateResult {
@@ -79,7 +79,7 @@ export interface MutateResult {
   /** The value that the mutation replaced, without content; undefined if there was nothing, or if it is not known. */
   readonly replaced: Value | undefined;
   readonly acknowledged: readonly NodeId[];
-  readonly place: FilePlace;
+  readonly placement: FilePlacement;
 }
 
 export interface ReadRequest extends FileRequest {
@@ -95,7 +95,7 @@ export interface ReadResult {
   readonly value: Value;
   /** The replicas that are known to have this version. */
   readonly holders: readonly NodeId[];
-  readonly place: FilePlace;
+  readonly placement: FilePlacement;
 }
 
 /**
@@ -107,7 +107,7 @@ export interface SettleRequest extends FileRequest {
   readonly orTombstone?: boolean;
   /**
    * `transfer`: the round by which a node takes a file over, for which W votes of the new group suffice. If the
-   * partition is not moving, it is an ordinary round; `place` shows which it was.
+   * partition is not moving, it is an ordinary round; `placement` shows which it was.
    *
    * `repair`: the round by which this node gets a damaged record back; see core's `repairVoters`.
    */
@@ -123,7 +123,7 @@ export interface SettleResult {
   readonly ballot: Ballot | undefined;
   /** The replicas whose votes for that ballot have arrived. */
   readonly acknowledged: readonly NodeId[];
-  readonly place: FilePlace;
+  readonly placement: FilePlacement;
 }
 
 /** The outcome of collecting a tombstone. `erasing`: all N replicas have voted for it, and are asked to erase it. */

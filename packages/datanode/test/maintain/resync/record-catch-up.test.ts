@@ -60,8 +60,8 @@ class Subject {
         settle: ({ bucket, path }, done) => {
           this.settled.push(path);
           const value = { ...valueOf(99), version: ballot(99) };
-          const place = { partition: partitionOf(bucket.id, path), layout: 1, voters: { groups: [], members: [] } };
-          const result: SettleResult = { value, acknowledged: [], place, ballot: ballot(99) };
+          const placement = { partition: partitionOf(bucket.id, path), layout: 1, voters: { groups: [], members: [] } };
+          const result: SettleResult = { value, acknowledged: [], placement, ballot: ballot(99) };
           done(undefined, result);
           return () => undefined;
         },

@@ -38,8 +38,8 @@ class Subject {
   });
 
   #mutated({ path, requestId }: MutateRequest): MutateResult {
-    const place = view.place(bucket, path);
-    if (!place) throw new Error("every file has its place");
+    const placement = view.placement(bucket, path);
+    if (!placement) throw new Error("every file has its place");
     const version = { counter: 1, node: 1, incarnation: 1 };
     const value = {
       kind: "live",
@@ -51,7 +51,7 @@ class Subject {
       attributes: new Map<string, string>(),
       ring: [],
     } as const;
-    return { value, version: 1, replaced: undefined, acknowledged: [], place };
+    return { value, version: 1, replaced: undefined, acknowledged: [], placement };
   }
 
   put(): { readonly outcome: Promise<unknown>; readonly cancel: () => void } {

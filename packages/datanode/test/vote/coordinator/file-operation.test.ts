@@ -8,7 +8,7 @@ async function cancelDuringLayoutChange({ mayHaveRun }) {
   const outcomes = [{ kind: "stale_layout", layout: 2, mayHaveRun }, { kind: "applied" }];
   const ends = [];
   const context = {
-    store: { view: { layoutNumber: 1, place: () => ({ layout: 1, voters: { groups: [] } }) } },
+    store: { view: { layoutNumber: 1, placement: () => ({ layout: 1, voters: { groups: [] } }) } },
     epochs: { of: () => undefined, pauseOf: () => undefined },
     clock: new VirtualClock(),
     votes: new VoteMeter(),

@@ -20,10 +20,12 @@ async function startMoving(): Promise<void> {
 }
 
 /** The voters of file `a` that accepted the settling ballot and promised the next one. */
-async function promising({ ballot, place }: SettleResult): Promise<readonly number[]> {
+async function promising({ ballot, placement }: SettleResult): Promise<readonly number[]> {
   const found: number[] = [];
-  for (const id of place.voters.members) {
-    const copy = await group.replica(id).inspect({ bucket: group.bucket("files").id, path: "a", layout: place.layout });
+  for (const id of placement.voters.members) {
+    const copy = await group
+      .replica(id)
+      .inspect({ bucket: group.bucket("files").id, path: "a", layout: placement.layout });
     if (copy.kind !== "readable" || !ballot || !sameBallot(copy.state.accepted, ballot)) continue;
     if (copy.promised.counter === ballot.counter + 1) found.push(id);
   }
@@ -38,7 +40,7 @@ describe("settling a file that is moving to another group", () => {
     await group.clock.advance(10_000);
     expect(ordinary.outcome).toBeInstanceOf(QuorumError);
     const settled = await group.settle("a", { bucket: "strict", via: "transfer" });
-    expect(settled).toMatchObject({ value: { kind: "live", version: { counter: 7 } }, place: { layout: 2 } });
+    expect(settled).toMatchObject({ value: { kind: "live", version: { counter: 7 } }, placement: { layout: 2 } });
     expect([...settled.acknowledged].sort()).toEqual([1, 2, 4]);
     const { id: bucket } = group.bucket("strict");
     const copy = await ask(group.replica(4), "a", readContent, { bucket, layout: 2 });
@@ -80,7 +82,7 @@ describe("settling a file that is moving to another group", () => {
     await startMoving();
     await group.publish({ nodes: [1, 2, 4] });
     const settled = await group.settle("a", { bucket: "files", via: "transfer" });
-    expect(settled).toMatchObject({ value: { version: { counter: 7 } }, place: { layout: 3 } });
+    expect(settled).toMatchObject({ value: { version: { counter: 7 } }, placement: { layout: 3 } });
     expect(await promising(settled)).toEqual([1, 2, 4]);
   });
 
@@ -88,7 +90,7 @@ describe("settling a file that is moving to another group", () => {
     await startMoving();
     await group.publish({ nodes: [1, 2, 4] }, [2, 3, 4]);
     const settled = await group.settle("a", { bucket: "files", via: "transfer" });
-    expect(settled).toMatchObject({ value: { version: { counter: 7 } }, place: { layout: 3 } });
+    expect(settled).toMatchObject({ value: { version: { counter: 7 } }, placement: { layout: 3 } });
     expect(group.votes.of("settle").restarted).toBe(1);
     expect(await promising(settled)).toEqual([1, 2, 4]);
   });

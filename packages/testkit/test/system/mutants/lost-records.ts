@@ -19,7 +19,7 @@ const patches: Record<
   "one of two replicas is not trusted where the other may have voted alone": [electorate, " || pair.write !== 2", ""],
   "a file that both of two replicas have lost is not reported as absent": [
     "datanode/src/vote/coordinator/coordinator.ts",
-    " && voters === place.voters",
+    " && voters === placement.voters",
     "",
   ],
   "an unproven record comes back when the loss is accepted": [lostRecords, "dropUnproven ? 0", "true ? 0"],

@@ -26,9 +26,9 @@ describe("the cost of a listing", () => {
   test("the voters of older versions are worked out once, and not kept anew for each listing", async () => {
     const bucket = new GeneratedBucket({ weights: threeNodes, files: run("f", 1, "marked") });
     await bucket.list({ pageSize: 10, versions: true });
-    using placeOf = jest.spyOn(ClusterView.prototype, "placeOf");
+    using placementOf = jest.spyOn(ClusterView.prototype, "placementOf");
     await bucket.list({ pageSize: 10, versions: true });
-    expect(placeOf.mock.calls.length).toBeLessThan(10);
+    expect(placementOf.mock.calls.length).toBeLessThan(10);
   });
 
   test.each([
