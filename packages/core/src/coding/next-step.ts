@@ -123,7 +123,7 @@ function protectionOf(held: readonly PiecePlace[], replicas: number) {
  * copy.
  */
 function driverOf<Node extends number>({ held, copies, shards = [], seed }: ChunkSituation<Node>): Node | undefined {
-  const isAskedByAll = (node: Node) => [...copies, ...shards].some((place) => place.node === node);
+  const isAskedByAll = (node: Node) => [...copies, ...shards].some((location) => location.node === node);
   const rank = ({ node, shard }: PiecePlace<Node>) =>
     (isAskedByAll(node) ? 0 : 2) + (shard ? 1 : 0) + mix32(seed ^ mix32(node)) / 2 ** 32;
   return held.toSorted((a, b) => rank(a) - rank(b))[0]?.node;

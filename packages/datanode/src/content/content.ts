@@ -18,7 +18,7 @@ import { VersionedChanges } from "./files/versioned-changes.js";
 import { Lister } from "./listing/lister.js";
 import { RangeQuorum } from "./listing/range-quorum.js";
 import { ChunkAssembler } from "./pieces/chunk-assembler.js";
-import { ChunkPlaces } from "./pieces/chunk-places.js";
+import { ChunkLocations } from "./pieces/chunk-locations.js";
 import { PiecePeers } from "./pieces/piece-peers.js";
 
 export interface ContentOptions {
@@ -43,14 +43,14 @@ export function createContent(options: ContentOptions) {
   const { peers, buckets, refresh, follow } = options.cluster;
   const { context, replica, coordinator, epochs, isLocal } = options.vote;
 
-  const places = new ChunkPlaces({ store, isLocal });
+  const locations = new ChunkLocations({ store, isLocal });
   const pieces = new PiecePeers({ peers, chunks, owedFiles, store, isLocal, clock });
-  const assembler = new ChunkAssembler({ pieces, places, chunks, store, isLocal, clock });
+  const assembler = new ChunkAssembler({ pieces, locations, chunks, store, isLocal, clock });
 
   const ranges = new RangeQuorum({ scans: replica.scans, context, isLocal, peers, clock });
   const lister = new Lister({ store, ranges, coordinator, clock, refresh: follow });
 
-  const pages = new ManifestPages({ pieces, places });
+  const pages = new ManifestPages({ pieces, locations });
   const current = new CurrentFiles({ coordinator, pages });
   const history = new VersionHistory({ coordinator, lister });
   // A disk failure stops this node anyway.
@@ -74,7 +74,7 @@ export function createContent(options: ContentOptions) {
   const notices = new KeepNotices({ pieces, store, clock, log });
   const ownerWalks = new OwnerWalks({ ...options, neededChunks, notices, refresh });
   return {
-    places,
+    locations,
     pieces,
     assembler,
     lister,

@@ -72,22 +72,22 @@ export async function playOneChunk(seed: number) {
     };
     const deliver = async (_owner, findings) => {
       for (const { step: next, content } of findings) {
-        for (const place of next.send) {
+        for (const location of next.send) {
           await step();
-          if (!includesPiece(pieces, place)) pieces.push({ ...place, checksum: content.checksum, isKept: false });
+          if (!includesPiece(pieces, location)) pieces.push({ ...location, checksum: content.checksum, isKept: false });
           await step();
-          for (const piece of random.chance(0.9) ? pieces : []) if (piece.node === place.node) piece.isKept = true;
+          for (const piece of random.chance(0.9) ? pieces : []) if (piece.node === location.node) piece.isKept = true;
         }
       }
     };
     // A copy that is handed over can no longer be aborted.
-    const send = async ({ content }, places) => {
-      for (const place of places) {
+    const send = async ({ content }, locations) => {
+      for (const location of locations) {
         await step();
-        const piece = pieces.find((each) => includesPiece([each], place));
+        const piece = pieces.find((each) => includesPiece([each], location));
         if (piece && piece.checksum !== content.checksum) throw new Error("a different chunk is already stored");
         if (piece) piece.isKept = true;
-        else pieces.push({ ...place, checksum: content.checksum, isKept: true });
+        else pieces.push({ ...location, checksum: content.checksum, isKept: true });
       }
     };
     const reconciler = new Reconciler({
@@ -115,7 +115,7 @@ export async function playOneChunk(seed: number) {
     const intactPieces = pieces.filter(({ checksum }) => checksum === rightChecksum);
     return views.some((view) => {
       const { copies, shards = copies } = targetsOf(view, chunk, size);
-      return [copies, shards].some((target) => target.every((place) => includesPiece(intactPieces, place)));
+      return [copies, shards].some((target) => target.every((location) => includesPiece(intactPieces, location)));
     });
   };
 

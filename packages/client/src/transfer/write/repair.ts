@@ -127,7 +127,9 @@ function findUnderReplicated(
     const holders = inventory.holders(piece.index, piece);
     if (hasQuorum(upload.placement(piece.index), (node) => holders.includes(node))) continue;
     const shards = inventory.shards(piece.index, piece);
-    const hasAllShards = upload.shardPlaces(piece.index, piece.bytes)?.every((place) => includesPiece(shards, place));
+    const hasAllShards = upload
+      .shardPlaces(piece.index, piece.bytes)
+      ?.every((location) => includesPiece(shards, location));
     if (hasAllShards && upload.fruitlessRepairs < fruitlessRepairsMax) continue;
     const isDecodable = shardsByScheme(shards).some((group) => group.shards.size >= group.scheme.data);
     underReplicated.push({ extent, piece, isLost: holders.length === 0 && !isDecodable });

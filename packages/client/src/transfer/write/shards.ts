@@ -34,25 +34,25 @@ const pauseAfterDelayMs = 10_000;
 export class ShardUpload implements ChunkStorage {
   readonly #context: TransferContext;
   readonly #chunk: OutgoingChunk;
-  readonly #places: readonly ShardPlace[];
+  readonly #locations: readonly ShardPlace[];
   /** The writes that have not ended. */
   readonly #writes = new Set<ChunkWrite>();
   #shards: ReadonlyMap<number, Uint8Array> = new Map();
   #copies: ChunkUpload | undefined;
   #cancelTimer: CancelTimer = noop;
 
-  constructor(context: TransferContext, chunk: OutgoingChunk, places: readonly ShardPlace[]) {
+  constructor(context: TransferContext, chunk: OutgoingChunk, locations: readonly ShardPlace[]) {
     this.#context = context;
     this.#chunk = chunk;
-    this.#places = places;
+    this.#locations = locations;
   }
 
   start(): void {
-    const targets = this.#places.flatMap(({ node, shard }) => {
+    const targets = this.#locations.flatMap(({ node, shard }) => {
       const peer = this.#readyPeer(node);
       return peer ? [{ peer, shard }] : [];
     });
-    if (targets.length < this.#places.length) return this.#writeCopies();
+    if (targets.length < this.#locations.length) return this.#writeCopies();
     try {
       this.#send(targets);
     } catch (thrown) {

@@ -23,7 +23,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { Confirmation } from "../../store/chunks/debts/owed-files.js";
-import { shardPlacesOf } from "../pieces/chunk-targets.js";
+import { shardLocationsOf } from "../pieces/chunk-targets.js";
 import type { KeepNotice, PiecePeers } from "../pieces/piece-peers.js";
 
 // About a second of writes on a busy node. All queues share a notice's ranges.
@@ -185,7 +185,7 @@ function holdersOf(view: ClusterView, owner: FileOwner, ranges: readonly ChunkRa
     for (let index = first; index < first + count; index += 1) {
       const assignment = chunkAssignmentOf(view.layout, upload, index);
       for (const node of assignment ? membersOf(assignment) : []) holders.add(node);
-      for (const { node } of mayHaveShards ? shardPlacesOf(view, { owner, upload, index }) : []) holders.add(node);
+      for (const { node } of mayHaveShards ? shardLocationsOf(view, { owner, upload, index }) : []) holders.add(node);
     }
   }
   return holders;

@@ -17,7 +17,7 @@ import {
 import { crc32c } from "@quorumfs/platform";
 import { decodeManifest } from "@quorumfs/rpc";
 import { type FileOwner, uploadName } from "../../store/chunks/chunk-key.js";
-import type { ChunkPlaces } from "../pieces/chunk-places.js";
+import type { ChunkLocations } from "../pieces/chunk-locations.js";
 import type { PiecePeers } from "../pieces/piece-peers.js";
 
 /** Extents of 5 TiB in chunks of 4 MiB take 5.3 MiB; this leaves room for shorter chunks. */
@@ -34,15 +34,15 @@ export function lacksPages(thrown: unknown): boolean {
 
 export class ManifestPages {
   readonly #pieces: Pick<PiecePeers, "read">;
-  readonly #places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
+  readonly #locations: Pick<ChunkLocations, "nearestFirst" | "elsewhere">;
   readonly #reads = new Semaphore({ unitsMax: readAtOnceMax });
 
   constructor(options: {
     readonly pieces: Pick<PiecePeers, "read">;
-    readonly places: Pick<ChunkPlaces, "nearestFirst" | "elsewhere">;
+    readonly locations: Pick<ChunkLocations, "nearestFirst" | "elsewhere">;
   }) {
     this.#pieces = options.pieces;
-    this.#places = options.places;
+    this.#locations = options.locations;
   }
 
   /**
@@ -82,7 +82,7 @@ export class ManifestPages {
   /** Reads from the first node that has a matching copy, normally a replica. */
   async #readPage(owner: FileOwner, page: ChunkPiece, target: Uint8Array, signal: CancelSignal): Promise<void> {
     let lastError: QuorumError | undefined;
-    for (const node of [...this.#places.nearestFirst(page), ...this.#places.elsewhere(page)]) {
+    for (const node of [...this.#locations.nearestFirst(page), ...this.#locations.elsewhere(page)]) {
       try {
         await this.#pieces.read(node, { owner, ...page }, { offset: 0, target }, signal);
         if (crc32c(target) === page.checksum) return;

@@ -23,9 +23,9 @@ import {
 import { computeShards, crc32c, encodeShards, plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent, ChunkDigest, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
-import type { ChunkPlaces } from "./chunk-places.js";
+import type { ChunkLocations } from "./chunk-locations.js";
 import type { BuiltPiece } from "./chunk-push.js";
-import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
+import { mayHaveShards, shardLocationsOf, targetsOf } from "./chunk-targets.js";
 import { copyAt, type PiecePeers, type PiecePeersOptions, type ReportedPiece } from "./piece-peers.js";
 import { isReadable, searchPieces } from "./piece-search.js";
 
@@ -44,7 +44,7 @@ export interface WholeChunk {
 
 export interface ChunkAssemblerOptions extends Pick<PiecePeersOptions, "chunks" | "store" | "isLocal" | "clock"> {
   readonly pieces: Pick<PiecePeers, "find" | "sources" | "read">;
-  readonly places: Pick<ChunkPlaces, "nearestFirst">;
+  readonly locations: Pick<ChunkLocations, "nearestFirst">;
 }
 
 /** A range of a chunk. A length of 0 extends to the end of the chunk. */
@@ -154,26 +154,26 @@ export class ChunkAssembler {
 
   /** Like {@link restore}, for an `into` that stores the chunk under another key. Tries the nearest replica first. */
   copy(chunk: ChunkKey, options: RestoreOptions & { readonly expected: ChunkContent }): Promise<void> {
-    const { store, places } = this.#options;
-    const nearest = mayHaveShards(store.view, chunk) ? [] : places.nearestFirst(chunk).slice(0, 1);
+    const { store, locations } = this.#options;
+    const nearest = mayHaveShards(store.view, chunk) ? [] : locations.nearestFirst(chunk).slice(0, 1);
     return this.restore(chunk, { ...options, known: nearest.map((node) => copyAt(node, options.expected)) });
   }
 
   /** The shards of the chunk on the holders that are up. */
   async findShards(chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
-    const pieces = await this.#findAt(shardPlacesOf(this.#options.store.view, chunk), chunk, signal);
+    const pieces = await this.#findAt(shardLocationsOf(this.#options.store.view, chunk), chunk, signal);
     return pieces.filter(({ shard }) => shard);
   }
 
   /** The copies and shards of the chunk on the replicas and holders that are up. */
   findPieces(chunk: ChunkKey, signal: CancelSignal): Promise<readonly ReportedPiece[]> {
     const { view } = this.#options.store;
-    return this.#findAt([...targetsOf(view, chunk, 0).copies, ...shardPlacesOf(view, chunk)], chunk, signal);
+    return this.#findAt([...targetsOf(view, chunk, 0).copies, ...shardLocationsOf(view, chunk)], chunk, signal);
   }
 
-  async #findAt(places: readonly PiecePlace<NodeId>[], chunk: ChunkKey, signal: CancelSignal) {
+  async #findAt(locations: readonly PiecePlace<NodeId>[], chunk: ChunkKey, signal: CancelSignal) {
     const { pieces, store } = this.#options;
-    const holders = new Set(places.map(({ node }) => node));
+    const holders = new Set(locations.map(({ node }) => node));
     const answers = await Promise.allSettled(
       [...holders]
         .filter((node) => store.view.nodes.get(node)?.state === "up")
@@ -186,7 +186,7 @@ export class ChunkAssembler {
   #readStored(chunk: ChunkKey, range: Range, pieceBytes: number): AsyncIterable<StoredPiece> | undefined {
     const { chunks, store, isLocal } = this.#options;
     if (chunks.pieces.readable(chunk)) return chunks.read(chunk, range, pieceBytes);
-    for (const { node, shard } of shardPlacesOf(store.view, chunk)) {
+    for (const { node, shard } of shardLocationsOf(store.view, chunk)) {
       const key = { ...chunk, shard };
       // Each shard is stored with the size and the block checksums of its whole chunk.
       const whole = isLocal(node) ? chunks.pieces.readable(key)?.whole : undefined;
@@ -204,14 +204,16 @@ export class ChunkAssembler {
   /** If this node has its shard, the other holders that are up most likely have theirs, and need not be asked first. */
   #guessPieces(chunk: ChunkKey): readonly ReportedPiece[] {
     const { chunks, store, isLocal } = this.#options;
-    const places = shardPlacesOf(store.view, chunk);
-    for (const localPlace of places.filter(({ node }) => isLocal(node))) {
-      const whole = chunks.pieces.readable({ ...chunk, shard: localPlace.shard })?.whole;
+    const locations = shardLocationsOf(store.view, chunk);
+    for (const localLocation of locations.filter(({ node }) => isLocal(node))) {
+      const whole = chunks.pieces.readable({ ...chunk, shard: localLocation.shard })?.whole;
       if (!whole) continue;
       const content = { size: whole.size, checksum: checksumOfBlocks(whole) };
       const blockCrc32c = [...whole.blocks];
-      return places
-        .filter(({ node, shard }) => sameScheme(shard, localPlace.shard) && store.view.nodes.get(node)?.state === "up")
+      return locations
+        .filter(
+          ({ node, shard }) => sameScheme(shard, localLocation.shard) && store.view.nodes.get(node)?.state === "up",
+        )
         .map(({ node, shard }) => ({ ...copyAt(node, content), shard, blockCrc32c, kept: true }));
     }
     return [];

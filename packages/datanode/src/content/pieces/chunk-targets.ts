@@ -15,7 +15,7 @@ import {
 } from "@quorumfs/core";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import { type ChunkName, chunkVoters } from "./chunk-places.js";
+import { type ChunkName, chunkVoters } from "./chunk-locations.js";
 
 export interface ChunkTargets {
   readonly copies: readonly PiecePlace<NodeId>[];
@@ -38,7 +38,7 @@ export function targetsOf(view: ClusterView, chunk: ChunkKey, bytes: number): Ch
   const copies = (assignment ? membersOf(assignment) : []).map((node) => ({ node }));
   const scheme = schemeOfChunk(view.buckets.get(chunk.owner.bucket)?.store, { ...chunk, bytes });
   const table = scheme && tableOf(view.shardTables, scheme);
-  const shards = scheme && table && placesIn(table, scheme, chunk);
+  const shards = scheme && table && locationsIn(table, scheme, chunk);
   return { copies, replicas: assignment?.nodes.length ?? 0, shards, isCrowded: table?.crowded ?? false };
 }
 
@@ -47,10 +47,10 @@ export function holdsShard(view: ClusterView, node: NodeId, key: ChunkKey, chunk
 }
 
 /** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
-export function shardPlacesOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
-  const places = view.shardTables.flatMap((table) => (table.scheme ? placesIn(table, table.scheme, chunk) : []));
+export function shardLocationsOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
+  const locations = view.shardTables.flatMap((table) => (table.scheme ? locationsIn(table, table.scheme, chunk) : []));
   // The table of a scheme that is no longer used may name nodes that have left, and will never answer.
-  return places.filter(({ node }) => view.nodes.has(node));
+  return locations.filter(({ node }) => view.nodes.has(node));
 }
 
 /** The shards that may stand in for a new chunk's W copies; undefined if none may. */
@@ -68,6 +68,6 @@ export function shardsAtOnce(
   return placesAtOnce(view, { ...chunk, store, copies });
 }
 
-function placesIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {
+function locationsIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {
   return shardHolders(table, chunk).map((node, number) => ({ node, shard: { data, parity, number } }));
 }

@@ -12,7 +12,7 @@ import type { ClusterView } from "../../cluster/cluster-view.js";
 import { wasGivenUp } from "../../cluster/given-up.js";
 import { type ChunkKey, uploadName } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
-import { mayHaveShards, shardPlacesOf, targetsOf } from "./chunk-targets.js";
+import { mayHaveShards, shardLocationsOf, targetsOf } from "./chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "./piece-peers.js";
 
 /** Once the chunk can be decoded, other nodes get this long to offer a copy or a data shard, which is cheaper. */
@@ -44,7 +44,7 @@ export function isReadable(pieces: readonly ReportedPiece[]): boolean {
  */
 export async function searchPieces(options: PieceSearchOptions): Promise<readonly ReportedPiece[]> {
   const { view, chunk } = options;
-  const shards = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk) : [];
+  const shards = mayHaveShards(view, chunk) ? shardLocationsOf(view, chunk) : [];
   const likelyHolders = [...shards, ...targetsOf(view, chunk, 0).copies].map(({ node }) => node);
   const search = new Search(options);
   await search.ask(

@@ -59,10 +59,10 @@ export class PieceDelivery {
     if (wanted.length < findings.length) await ownerWalks.check(owner, signal);
     const sendings = wanted.map(async (finding) => {
       // A piece that exists but is not kept needs only the KEEP.
-      const places = finding.step.send.filter((place) => !includesPiece(finding.reported, place));
-      if (places.length === 0) return;
+      const locations = finding.step.send.filter((location) => !includesPiece(finding.reported, location));
+      if (locations.length === 0) return;
       const isUrgent = finding.step.spare !== undefined || chunks.room.isLowOnSpace;
-      await this.send(finding, places, isUrgent ? "chunks" : "coding", signal);
+      await this.send(finding, locations, isUrgent ? "chunks" : "coding", signal);
       this.doneBytes += finding.content?.size ?? 0;
     });
     await Promise.allSettled(sendings);
@@ -80,13 +80,13 @@ export class PieceDelivery {
   }
 
   /** Resolves when these pieces of a chunk are durable on their nodes. @throws QuorumError */
-  send(finding: Finding, places: readonly PiecePlace<NodeId>[], job: JobName, signal: AbortSignal): Promise<void> {
+  send(finding: Finding, locations: readonly PiecePlace<NodeId>[], job: JobName, signal: AbortSignal): Promise<void> {
     const { pieces, jobs } = this.#options;
     return this.#chunkSlots.run(async () => {
       await jobs.get(job).spend(finding.content?.size ?? 0, signal);
-      const built = await this.#build(finding, places, signal);
+      const built = await this.#build(finding, locations, signal);
       const freesSpace = isShrinking(finding);
-      const writes = places.map(async ({ node, shard }, at) => {
+      const writes = locations.map(async ({ node, shard }, at) => {
         if (built[at]) await pieces.write(node, { ...finding.task.chunk, shard }, { ...built[at], freesSpace }, signal);
       });
       await Promise.allSettled(writes);
@@ -96,10 +96,14 @@ export class PieceDelivery {
   }
 
   /** Pieces that only have to move are read as they are. Anything else is computed from the whole chunk. */
-  async #build(finding: Finding, places: readonly PiecePlace[], signal: AbortSignal): Promise<readonly BuiltPiece[]> {
+  async #build(
+    finding: Finding,
+    locations: readonly PiecePlace[],
+    signal: AbortSignal,
+  ): Promise<readonly BuiltPiece[]> {
     const { self, pieces, assembler } = this.#options;
     const { task, local, reported: known, content: expected } = finding;
-    const shards = places.map(({ shard }) => shard);
+    const shards = locations.map(({ shard }) => shard);
     const stored = shards.map((shard) => local.find(({ key }) => shard && sameShard(key.shard, shard))?.content);
     if (!stored.every((content): content is ChunkContent => content !== undefined))
       return buildPieces(await assembler.whole(task.chunk, { expected, known, signal }), shards);
@@ -116,6 +120,6 @@ export class PieceDelivery {
 /** Whether the pieces that can go once the chunk's target is complete are larger than that target. */
 function isShrinking({ reported, step: { target } }: Finding): boolean {
   const sizeOf = (pieces: readonly PiecePlace[]) => pieces.reduce((sum, { shard }) => sum + 1 / (shard?.data ?? 1), 0);
-  const surplus = reported.filter(({ shard }) => !target.some((place) => sameScheme(place.shard, shard)));
+  const surplus = reported.filter(({ shard }) => !target.some((location) => sameScheme(location.shard, shard)));
   return sizeOf(surplus) > sizeOf(target);
 }

@@ -79,10 +79,10 @@ export class PlacementSweep {
     const [foreign, concerned]: [ChunkKey[], ChunkKey[]] = [[], []];
     const sort = ({ key, content }: ChunkEntry, { view } = store) => {
       const { copies, shards } = targetsOf(view, key, content?.whole?.size ?? content?.size ?? 0);
-      const place = { node: self.id, shard: key.shard };
+      const location = { node: self.id, shard: key.shard };
       const isRegrouped = shards && changedGroups.has(shards.map(({ node }) => node).join());
-      if (!key.shard && !includesPiece(copies, place)) foreign.push(key);
-      else if (isRegrouped || !includesPiece(shards ?? copies, place)) concerned.push(key);
+      if (!key.shard && !includesPiece(copies, location)) foreign.push(key);
+      else if (isRegrouped || !includesPiece(shards ?? copies, location)) concerned.push(key);
     };
     const flush = () =>
       Promise.all([chunks.owed.owe(foreign.splice(0), "foreign"), chunks.owed.owe(concerned.splice(0), "swept")]);

@@ -215,8 +215,8 @@ export class Reconciler {
       byFile(findings.filter(isWanted), ({ task }) => task.chunk.owner);
     const handedOver = new Map<ChunkTask, number>();
     const handOver = async (finding: Finding, receivers: readonly NodeId[]) => {
-      const places = receivers.map((node) => ({ node }));
-      if (receivers.length > 0) await delivery.send(finding, places, "leaving", signal);
+      const locations = receivers.map((node) => ({ node }));
+      if (receivers.length > 0) await delivery.send(finding, locations, "leaving", signal);
       handedOver.set(finding.task, finding.view.revision);
     };
     await Promise.all([

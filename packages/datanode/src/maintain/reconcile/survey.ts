@@ -19,8 +19,8 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { LocalNode } from "../../cluster/local-node.js";
-import { chunkVoters } from "../../content/pieces/chunk-places.js";
-import { mayHaveShards, shardPlacesOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { chunkVoters } from "../../content/pieces/chunk-locations.js";
+import { mayHaveShards, shardLocationsOf, shardsAtOnce, targetsOf } from "../../content/pieces/chunk-targets.js";
 import { type PiecePeers, type ReportedPiece, reportOf } from "../../content/pieces/piece-peers.js";
 import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
@@ -100,7 +100,7 @@ export async function survey(
     await Promise.all([...calls].map(call));
   };
   await ask(({ task: { chunk } }) => {
-    const shards = mayHaveShards(view, chunk) ? shardPlacesOf(view, chunk) : [];
+    const shards = mayHaveShards(view, chunk) ? shardLocationsOf(view, chunk) : [];
     return [...targetsOf(view, chunk, 0).copies, ...shards].map(({ node }) => node);
   });
   await ask((census) => {
@@ -169,7 +169,7 @@ function findingOf({ self, chunks, clock }: SurveyOptions, { task, view, local, 
     foreign,
     receivers:
       foreign && staysCopy && haveAllAnswered && targets.copies.length > 0
-        ? targets.copies.filter((place) => !includesPiece(keptAnywhere, place)).map(({ node }) => node)
+        ? targets.copies.filter((location) => !includesPiece(keptAnywhere, location)).map(({ node }) => node)
         : undefined,
     openSends: isOpen && content ? openSendsOf({ task, view, reported }, content.size, self.id) : undefined,
     untilCodableMs,
@@ -197,7 +197,7 @@ function openSendsOf(
     ...{ self, copies: [], replicas: view.replicas, isDue: true, isCrowded: false },
     // Only the holders of shards look after the chunk.
     held: reported.filter(({ shard }) => shard),
-    shards: target.filter((place) => !includesPiece(reported, place)),
+    shards: target.filter((location) => !includesPiece(reported, location)),
     hasAnswered: () => true,
     isInStep: () => false,
     seed: partitionOfChunk(chunk.upload, chunk.index),

@@ -34,7 +34,7 @@ import { wasGivenUp } from "../../cluster/given-up.js";
 import type { VersionQuery } from "../../content/files/history.js";
 import { lacksPages, type ManifestPages } from "../../content/files/manifest-pages.js";
 import type { NeededChunks } from "../../content/files/needed-chunks.js";
-import type { ChunkPlaces } from "../../content/pieces/chunk-places.js";
+import type { ChunkLocations } from "../../content/pieces/chunk-locations.js";
 import { mayHaveShards } from "../../content/pieces/chunk-targets.js";
 import type { PiecePeers, ReportedPiece } from "../../content/pieces/piece-peers.js";
 import { searchPieces } from "../../content/pieces/piece-search.js";
@@ -50,7 +50,7 @@ export interface LossReportOptions extends ReinstateOptions {
   readonly neededChunks: NeededChunks;
   readonly pages: ManifestPages;
   readonly pieces: PiecePeers;
-  readonly places: ChunkPlaces;
+  readonly locations: ChunkLocations;
   readonly quarantine: Pick<Quarantine, "adoptNeeded">;
 }
 
@@ -236,11 +236,11 @@ export class LossReport {
 
   /** Reads from the nodes that a client would ask: the first block, or all of a copy in which damage has been found. */
   async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
-    const { store, pieces, places } = this.#options;
+    const { store, pieces, locations } = this.#options;
     const { layout, nodes } = store.view;
-    const otherNodes = places.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
+    const otherNodes = locations.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");
     let lastError: QuorumError | undefined;
-    for (const node of [...places.nearestFirst(chunk), ...otherNodes]) {
+    for (const node of [...locations.nearestFirst(chunk), ...otherNodes]) {
       if (wasGivenUp(layout, node)) continue;
       try {
         const range = { upload: chunk.upload, first: chunk.index, count: 1 };

@@ -447,8 +447,8 @@ class ChunkService {
     if (!isGatewayCall(call)) throw notAllowed(call.principal, "to write shards");
     if (!whole) throw invalidArgument("a shard must come with the size and checksums of its chunk");
     const bucket = view.buckets.get(key.owner.bucket);
-    const places = (bucket && shardsAtOnce(view, bucket, { ...key, bytes: whole.size })) ?? [];
-    if (places.some(({ node, shard }) => node === self && sameShard(shard, key.shard))) return key;
+    const locations = (bucket && shardsAtOnce(view, bucket, { ...key, bytes: whole.size })) ?? [];
+    if (locations.some(({ node, shard }) => node === self && sameShard(shard, key.shard))) return key;
     throw unavailable("this DataNode does not expect this shard; write the chunk as copies");
   }
 }

@@ -12,7 +12,7 @@ import {
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import type { ManifestPages } from "../../content/files/manifest-pages.js";
 import { batchesOf, rangesOf } from "../../content/pieces/chunk-batches.js";
-import { chunkVoters } from "../../content/pieces/chunk-places.js";
+import { chunkVoters } from "../../content/pieces/chunk-locations.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { PieceCensus, type Protection } from "./piece-census.js";
 

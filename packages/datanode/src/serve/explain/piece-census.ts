@@ -12,7 +12,7 @@ import {
 } from "@quorumfs/core";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
-import { shardPlacesOf, targetsOf } from "../../content/pieces/chunk-targets.js";
+import { shardLocationsOf, targetsOf } from "../../content/pieces/chunk-targets.js";
 import { findChunksMax, type PiecePeers, type ReportedPiece } from "../../content/pieces/piece-peers.js";
 import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { HeldChunks } from "./chunk-census.js";
@@ -71,12 +71,14 @@ export class PieceCensus {
       held: [],
     }));
     await this.#ask(chunks, (chunk) =>
-      [...targetsOf(view, chunk, chunk.expected.bytes).copies, ...shardPlacesOf(view, chunk)].map(({ node }) => node),
+      [...targetsOf(view, chunk, chunk.expected.bytes).copies, ...shardLocationsOf(view, chunk)].map(
+        ({ node }) => node,
+      ),
     );
     // Missing pieces may still be on a former holder.
     const upNodes = [...view.nodes.values()].filter(({ state }) => state === "up").map(({ id }) => id);
     const incompleteChunks = chunks.filter((chunk) =>
-      this.#wantedPlaces(chunk).some((place) => !includesPiece(chunk.held, place)),
+      this.#wantedLocations(chunk).some((location) => !includesPiece(chunk.held, location)),
     );
     await this.#ask(incompleteChunks, () => upNodes);
     for (const chunk of chunks) this.#countChunk(chunk);
@@ -107,7 +109,7 @@ export class PieceCensus {
   }
 
   /** A chunk that has a scheme counts as copies until its shards could replace them. */
-  #wantedPlaces(chunk: Chunk): readonly PiecePlace<NodeId>[] {
+  #wantedLocations(chunk: Chunk): readonly PiecePlace<NodeId>[] {
     const { copies, shards } = targetsOf(this.#options.view, chunk, chunk.expected.bytes);
     const countsAsCopies =
       chunk.held.some(({ shard }) => !shard) &&
@@ -117,11 +119,11 @@ export class PieceCensus {
 
   #countChunk(chunk: Chunk): void {
     const protection = this.#protection;
-    const wantedPlaces = this.#wantedPlaces(chunk);
-    for (const place of wantedPlaces) {
-      const counts = this.heldChunks.get(place.node) ?? nothingHeld;
-      const [held, shards] = [Number(includesPiece(chunk.held, place)), place.shard ? 1 : 0];
-      this.heldChunks.set(place.node, {
+    const wantedLocations = this.#wantedLocations(chunk);
+    for (const location of wantedLocations) {
+      const counts = this.heldChunks.get(location.node) ?? nothingHeld;
+      const [held, shards] = [Number(includesPiece(chunk.held, location)), location.shard ? 1 : 0];
+      this.heldChunks.set(location.node, {
         ...counts,
         wanted: counts.wanted + 1,
         held: counts.held + held,
@@ -129,8 +131,8 @@ export class PieceCensus {
         shardsHeld: counts.shardsHeld + shards * held,
       });
     }
-    for (const { shard } of [...wantedPlaces, ...chunk.held]) if (shard) protection.schemes.add(schemeName(shard));
-    if (!wantedPlaces[0]?.shard && targetsOf(this.#options.view, chunk, chunk.expected.bytes).shards)
+    for (const { shard } of [...wantedLocations, ...chunk.held]) if (shard) protection.schemes.add(schemeName(shard));
+    if (!wantedLocations[0]?.shard && targetsOf(this.#options.view, chunk, chunk.expected.bytes).shards)
       protection.uncodedChunks += 1;
     const spare = spareOf(chunk.held);
     protection.sparePieces = Math.min(protection.sparePieces, spare.pieces);

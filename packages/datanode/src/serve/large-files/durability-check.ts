@@ -19,7 +19,7 @@ import type { StoredShard } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { BucketView, ClusterView } from "../../cluster/cluster-view.js";
 import { batchChunks, batchesOf, rangesOf } from "../../content/pieces/chunk-batches.js";
-import { chunkVoters } from "../../content/pieces/chunk-places.js";
+import { chunkVoters } from "../../content/pieces/chunk-locations.js";
 import { shardsAtOnce } from "../../content/pieces/chunk-targets.js";
 import type { PiecePeers } from "../../content/pieces/piece-peers.js";
 import { uploadName } from "../../store/chunks/chunk-key.js";
@@ -187,7 +187,7 @@ class Round {
       const chunk = chunks[position];
       if (!chunk?.missingShards || size !== chunk.piece.bytes || crc32c !== chunk.piece.checksum) continue;
       chunk.missingShards = chunk.missingShards.filter(
-        (place) => place.node !== node || !sameShard(place.shard, shard),
+        (location) => location.node !== node || !sameShard(location.shard, shard),
       );
       if (chunk.durable || chunk.missingShards.length > 0) continue;
       chunk.durable = true;

@@ -29,7 +29,7 @@ function pagesOf(...replicas: readonly Replica[]): ManifestPages {
         target.set(sent);
       },
     },
-    places: {
+    locations: {
       nearestFirst: () => replicas.slice(0, 1).map(() => nodeId(1)),
       elsewhere: () => replicas.slice(1).map((_, index) => nodeId(index + 2)),
     },

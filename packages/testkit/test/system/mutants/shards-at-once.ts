@@ -8,7 +8,7 @@ export const mutants = [
   ["a holder takes only its own shard", "whoMayWrite", routes, "node === self &&", ""],
   ["the coordinator counts all shards", "whatCounts", check, "missingShards.length > 0", "missingShards.length > 1"],
   ["every shard needs a receipt", "receipts", check, ".every(Boolean)", ".some(Boolean)"],
-  ["a shard counts only on its holder", "whatCounts", check, "place.node !== node ||", ""],
+  ["a shard counts only on its holder", "whatCounts", check, "location.node !== node ||", ""],
   ["a shard counts only for its content", "whatCounts", check, "|| crc32c !== chunk.piece.checksum", ""],
   [
     "the gateway waits for all holders",

@@ -17,7 +17,7 @@ export function chunkVoters(view: ClusterView, bucket: BucketView, { upload, ind
 }
 
 /** Chunk placement under the newest layout. */
-export class ChunkPlaces {
+export class ChunkLocations {
   readonly #store: Pick<ClusterStore, "view">;
   readonly #isLocal: (node: NodeId) => boolean;
 
