@@ -48,7 +48,7 @@ export interface Destination {
 /** A file of the output that has no name yet. End it with `keep` or `discard`. */
 export interface Draft {
   append(bytes: Uint8Array): Promise<void>;
-  /** @returns its place in the output directory */
+  /** @returns its path in the output directory */
   keep(destination: Destination): Promise<string>;
   /** Does nothing after `keep`. */
   discard(): Promise<void>;
@@ -174,22 +174,23 @@ export class Salvager {
       const etag = record.etag.toHex();
       if (holes.bytes > 0 || (isContentHash(etag) && hash.digest("hex") !== etag)) {
         const reason = holes.bytes > 0 ? holesText(holes) : "its content does not match its SHA-256";
-        const place = await draft.keep({ ...file, folder: "_damaged" });
+        const outputPath = await draft.keep({ ...file, folder: "_damaged" });
         return await onFinding({
           kind: "damaged",
           name,
           versionId,
-          file: place,
+          file: outputPath,
           reason: isEncrypted ? `${reason}; it is encrypted` : reason,
         });
       }
-      const place = await draft.keep(isEncrypted ? { ...file, folder: "_encrypted" } : file);
+      const outputPath = await draft.keep(isEncrypted ? { ...file, folder: "_encrypted" } : file);
       if (isEncrypted) {
         const reason = "it is intact but encrypted; to read it with its key, upload it with: quorumfs put --salvaged";
-        await onFinding({ kind: "note", name, versionId, file: place, reason });
+        await onFinding({ kind: "note", name, versionId, file: outputPath, reason });
       }
       onFile(record.size);
-      if (doubt !== undefined) await onFinding({ kind: "possibly old", name, versionId, file: place, reason: doubt });
+      if (doubt !== undefined)
+        await onFinding({ kind: "possibly old", name, versionId, file: outputPath, reason: doubt });
     } finally {
       await draft.discard();
     }
@@ -255,10 +256,10 @@ export class Salvager {
         length += bytes.length;
       }
       const upload = files[0].key.upload.toHex();
-      const place = await draft.keep({ name: `${name}@${upload}`, folder: "_unverified" });
+      const outputPath = await draft.keep({ name: `${name}@${upload}`, folder: "_unverified" });
       const reason = "it has no record, so this may be a part of it, or a version that was replaced or deleted";
       const damage = holes.bytes > 0 ? `; ${holesText(holes)}` : "";
-      await onFinding({ kind: "unverified", name, file: place, reason: reason + damage });
+      await onFinding({ kind: "unverified", name, file: outputPath, reason: reason + damage });
     } finally {
       await draft.discard();
     }

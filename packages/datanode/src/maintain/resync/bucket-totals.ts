@@ -36,7 +36,7 @@ export interface Tally {
 export type BucketFileBytes = Record<"current" | "versions" | "snapshots", FileBytes>;
 
 /** Where a record is counted. */
-export interface TallyPlace {
+export interface TallyKey {
   readonly bucket: BucketId;
   readonly partition: number;
   /** See {@link isPreservedKey}. */
@@ -52,7 +52,7 @@ export function isPreservedKey(bucket: BucketId, key: Buffer): boolean {
 }
 
 /** A preserved file counts in its twin like an older version, and once more under an id of its own. */
-export function totalsIdsOf({ bucket, isPreserved }: TallyPlace): readonly BucketId[] {
+export function totalsIdsOf({ bucket, isPreserved }: TallyKey): readonly BucketId[] {
   return isPreserved ? [bucket, bucketId(bucket + extraIdOffset)] : [bucket];
 }
 
@@ -102,7 +102,7 @@ export function tallyOf(hash: FileHash, before: StoredRecord | undefined, after:
 }
 
 /** The heads that note shared content count once more, under an id of their own, with the bytes that they share. */
-export function sharedPlaceOf({ bucket, partition }: Omit<TallyPlace, "isPreserved">): TallyPlace {
+export function sharedKeyOf({ bucket, partition }: Omit<TallyKey, "isPreserved">): TallyKey {
   return { bucket: sharedIdOf(bucket), partition, isPreserved: false };
 }
 
@@ -110,7 +110,7 @@ function sharedIdOf(bucket: BucketId): BucketId {
   return bucketId(bucket + extraIdOffset);
 }
 
-/** Like {@link tallyOf}, for {@link sharedPlaceOf}. @returns undefined if nothing changes */
+/** Like {@link tallyOf}, for {@link sharedKeyOf}. @returns undefined if nothing changes */
 export function sharedTallyOf(before: StoredRecord | undefined, after: StoredRecord | undefined): Tally | undefined {
   const [removed, added] = [sharedBytesIn(before), sharedBytesIn(after)];
   if (added === removed) return undefined;
@@ -216,9 +216,9 @@ export class BucketTotals {
     return rows * storedRowBytes;
   }
 
-  add(place: TallyPlace, change: Tally): void {
+  add(key: TallyKey, change: Tally): void {
     if (change.files === 0 && change.low === 0 && change.high === 0 && change.bytes === 0) return;
-    for (const id of totalsIdsOf(place)) this.#addTo(id, place.partition, change);
+    for (const id of totalsIdsOf(key)) this.#addTo(id, key.partition, change);
   }
 
   #addTo(bucket: BucketId, partition: number, change: Tally): void {

@@ -27,12 +27,12 @@ import {
 import { SealedTable } from "@quorumfs/storage";
 import {
   BucketTotals,
-  sharedPlaceOf,
+  sharedKeyOf,
   storedTallyBytes,
   sumOf,
   type Tally,
   tallyAt,
-  type TallyPlace,
+  type TallyKey,
   totalsIdsOf,
   writeTally,
 } from "./bucket-totals.js";
@@ -58,9 +58,9 @@ const rowsMaxDefault = 4096;
  */
 const totalsBytesMax = 8 * 2 ** 20;
 
-export interface RecordChange extends DigestChange, TallyPlace {
+export interface RecordChange extends DigestChange, TallyKey {
   readonly tally: Tally;
-  /** Logged as a change of its own, at {@link sharedPlaceOf}. */
+  /** Logged as a change of its own, at {@link sharedKeyOf}. */
   readonly shared?: Tally | undefined;
 }
 
@@ -362,7 +362,7 @@ export class DigestLog {
 
 function loggedPartsOf(change: RecordChange): readonly RecordChange[] {
   const { subRange, shared } = change;
-  return shared ? [change, { ...sharedPlaceOf(change), subRange, low: 0, high: 0, tally: shared }] : [change];
+  return shared ? [change, { ...sharedKeyOf(change), subRange, low: 0, high: 0, tally: shared }] : [change];
 }
 
 function joined(first: RecordChange, second: RecordChange): RecordChange {

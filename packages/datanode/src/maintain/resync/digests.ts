@@ -52,7 +52,7 @@ import {
   type BucketFileBytes,
   BucketTotals,
   isPreservedKey,
-  sharedPlaceOf,
+  sharedKeyOf,
   sharedTallyOf,
   tallyOf,
 } from "./bucket-totals.js";
@@ -198,7 +198,7 @@ export class Digests implements RecordChanges {
     affectedRebuild?.digests.apply(change);
     affectedRebuild?.totals.add(change, change.tally);
     if (change.shared) {
-      for (const totals of [this.#totals, affectedRebuild?.totals]) totals?.add(sharedPlaceOf(change), change.shared);
+      for (const totals of [this.#totals, affectedRebuild?.totals]) totals?.add(sharedKeyOf(change), change.shared);
     }
     this.#digestLog.changed(key.bytes, change);
     this.recent.changed(file, change);
@@ -305,7 +305,7 @@ function addRecord(
   digests.toggle(partition, hash, record.accepted);
   totals.add({ bucket, partition, isPreserved: isPreservedKey(bucket, key) }, tallyOf(hash, undefined, record));
   const shared = sharedTallyOf(undefined, record);
-  if (shared) totals.add(sharedPlaceOf({ bucket, partition }), shared);
+  if (shared) totals.add(sharedKeyOf({ bucket, partition }), shared);
 }
 
 function addRow(

@@ -80,9 +80,9 @@ export class OutputDirectory {
       if (modifiedAtMs !== undefined) await file.utimes(modifiedAtMs / 1000, modifiedAtMs / 1000);
       await sink.sync();
       await file.close();
-      const { place, renamed } = this.#place(path, destination, isEmpty);
+      const { outputPath, renamed } = this.#moveIn(path, destination, isEmpty);
       for (const finding of renamed) await this.#onRenamed(finding);
-      return place;
+      return outputPath;
     };
     return {
       append(bytes) {
@@ -117,22 +117,22 @@ export class OutputDirectory {
   }
 
   /** Synchronous, so that no other file takes a name between the look and the rename. */
-  #place(draft: string, { name, versionId, folder }: Destination, isEmpty: boolean) {
+  #moveIn(draft: string, { name, versionId, folder }: Destination, isEmpty: boolean) {
     if (this.#directories.size >= unsyncedDirectoriesMax) this.#syncDirectories();
     const wanted = versionId === undefined ? name : `_versions/${name}@${versionId}`;
-    const place = folder ? `${folder}/${wanted}` : wanted;
+    const outputPath = folder ? `${folder}/${wanted}` : wanted;
     const renamed: Finding[] = [];
     // S3 clients mark a folder by an empty file whose name ends with a slash.
-    const isFolder = isEmpty && place.endsWith("/");
-    const segments = (isFolder ? place.slice(0, -1) : place).split("/");
+    const isFolder = isEmpty && outputPath.endsWith("/");
+    const segments = (isFolder ? outputPath.slice(0, -1) : outputPath).split("/");
     let reason = "its name is no safe file name";
     try {
       if (segments.every(isSafeSegment)) {
         this.#makeDirectories(isFolder ? segments : segments.slice(0, -1), renamed);
-        if (isFolder) return { place, renamed };
-        if (!lstatSync(join(this.#root, place), { throwIfNoEntry: false })) {
-          renameSync(draft, join(this.#root, place));
-          return { place, renamed };
+        if (isFolder) return { outputPath, renamed };
+        if (!lstatSync(join(this.#root, outputPath), { throwIfNoEntry: false })) {
+          renameSync(draft, join(this.#root, outputPath));
+          return { outputPath, renamed };
         }
         reason = "a directory or another file has its name";
       }
@@ -140,9 +140,9 @@ export class OutputDirectory {
       if (!isInTheWay(error) && !(isNodeError(error) && badNameCodes.includes(error.code ?? ""))) throw error;
       reason = "this file system does not allow its name";
     }
-    const file = this.#rename(draft, place, folder);
+    const file = this.#rename(draft, outputPath, folder);
     return {
-      place: file,
+      outputPath: file,
       renamed: folder ? renamed : [...renamed, { kind: "renamed", name, versionId, file, reason } as const],
     };
   }
@@ -150,17 +150,17 @@ export class OutputDirectory {
   /** Of `a` and `a/b`, the first gives way: it is one file, and the directory may have many. */
   #makeDirectories(segments: readonly string[], renamed: Finding[]): void {
     for (let count = 1; count <= segments.length; count += 1) {
-      const place = segments.slice(0, count).join("/");
-      const path = join(this.#root, place);
+      const outputPath = segments.slice(0, count).join("/");
+      const path = join(this.#root, outputPath);
       if (this.#directories.has(path)) continue;
       const existing = lstatSync(path, { throwIfNoEntry: false });
       if (existing?.isFile()) {
         const file = this.#rename(
           path,
-          place,
+          outputPath,
           ["_damaged", "_encrypted", "_unverified"].find((name) => name === segments[0]),
         );
-        renamed.push({ kind: "renamed", name: place, file, reason: "a directory or another file has its name" });
+        renamed.push({ kind: "renamed", name: outputPath, file, reason: "a directory or another file has its name" });
       }
       if (!existing?.isDirectory()) mkdirSync(path, { mode: 0o700 });
       this.#directories.add(path);
@@ -168,10 +168,10 @@ export class OutputDirectory {
   }
 
   /** The hash keeps names apart, and their ends keep them recognizable. */
-  #rename(path: string, place: string, folder: string | undefined): string {
+  #rename(path: string, outputPath: string, folder: string | undefined): string {
     const segments = [...(folder === undefined ? [] : [folder]), "_renamed"];
-    const hash = createHash("sha256").update(place).digest("hex").slice(0, 24);
-    const file = [...segments, `${hash}-${place.slice(-100).replace(/[^\w.@-]|\.$/g, "_")}`].join("/");
+    const hash = createHash("sha256").update(outputPath).digest("hex").slice(0, 24);
+    const file = [...segments, `${hash}-${outputPath.slice(-100).replace(/[^\w.@-]|\.$/g, "_")}`].join("/");
     this.#makeDirectories(segments, []);
     renameSync(path, join(this.#root, file));
     return file;
