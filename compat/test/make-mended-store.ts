@@ -94,9 +94,9 @@ export async function makeMendedStore(folder: string): Promise<void> {
 /** Zeroes the leaf that has the record of this file. */
 function destroyLeafOf(path: string, directory: string): void {
   using store = readDamagedStore({ directory: recordsIn(directory) });
-  const { place } = [...store.table("records").rows()].find(({ key }) => key.includes(path));
+  const { location } = [...store.table("records").rows()].find(({ key }) => key.includes(path));
   const file = openSync(join(recordsIn(directory), "data.mdb"), "r+");
-  writeSync(file, Buffer.alloc(pageBytes), 0, pageBytes, place.leaf * pageBytes);
+  writeSync(file, Buffer.alloc(pageBytes), 0, pageBytes, location.leaf * pageBytes);
   closeSync(file);
 }
 

@@ -158,8 +158,8 @@ test("an unproven file outlives the original store and further damage, for salva
   const path = join(directory, "records/data.mdb");
   {
     using store = readDamagedStore({ directory: dirname(path) });
-    const [{ place }] = store.table("records").rows((key) => key.equals(recordKey(ids.files, "a/122").bytes));
-    writeFileSync(path, readFileSync(path).fill(0, place.leaf * 4096, (place.leaf + 1) * 4096));
+    const [{ location }] = store.table("records").rows((key) => key.equals(recordKey(ids.files, "a/122").bytes));
+    writeFileSync(path, readFileSync(path).fill(0, location.leaf * 4096, (location.leaf + 1) * 4096));
   }
   const output = join(root, "salvaged");
   const { signal } = new AbortController();

@@ -47,18 +47,18 @@ export function ownPagesIn(dataDirectory: string, key: Buffer | undefined): (con
   const keys = key && readDataKeys(dataDirectory, key);
   if (typeof keys === "string") throw new Error(`cannot read the data keys: ${keys}`);
   using store = readDamagedStore({ directory: join(dataDirectory, "records"), keys });
-  const inLmdb = ({ place, value }: SalvagedRow) =>
-    place.value ? run(place.value, Math.ceil((pageHeaderBytes + value.length) / pageBytes)) : [place.leaf];
+  const inLmdb = ({ location, value }: SalvagedRow) =>
+    location.value ? run(location.value, Math.ceil((pageHeaderBytes + value.length) / pageBytes)) : [location.leaf];
   const encrypted = new Map(
     [...(store.file.encryptedRows?.rows() ?? [])].map((row) => [row.key.readUIntBE(0, 6), row]),
   );
   const pagesOf = (row: SalvagedRow | undefined) =>
-    row?.place ? inLmdb(keys ? encrypted.get(row.place.value ?? row.place.leaf) : row) : [];
+    row?.location ? inLmdb(keys ? encrypted.get(row.location.value ?? row.location.leaf) : row) : [];
   const contents = new Map([...store.table("contents").rows()].map((row) => [row.key.toString("hex"), row]));
   const byHash = new Map<string, number[]>();
   for (const record of store.table("records").rows()) {
     // An object's name is only in the leaf.
-    const name = record.place && { ...record, place: { leaf: record.place.leaf } };
+    const name = record.location && { ...record, location: { leaf: record.location.leaf } };
     const hash = record.value.toString("hex", hashOffsetInRecord, hashOffsetInRecord + 32);
     byHash.set(hash, [name, record, contents.get(record.key.toString("hex"))].flatMap(pagesOf));
   }

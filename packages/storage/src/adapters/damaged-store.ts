@@ -66,7 +66,7 @@ export interface RowSearch {
   readonly byHash: Readonly<Record<string, (store: Pick<DamagedStore, "table" | "unproven">) => Iterable<WantedRow>>>;
 }
 
-/** The file to which the places of a damaged store's rows refer. */
+/** The file to which the locations of a damaged store's rows refer. */
 export interface DamagedFile {
   readonly path: string;
   readonly pages: ObservedFile;

@@ -126,8 +126,8 @@ export class EncryptedTables implements Tables {
    * @param noteOf writes for the same commit
    * @returns false if there is no such leaf. A row that is missing altogether may yet be found by a scan
    */
-  dropDamagedLeaf(place: NodePlace, noteOf: (lost: readonly LostRows[]) => readonly LmdbWrite[]): boolean {
-    const bounds = this.#rows.get(rowKeyOf(place.row)) && this.#tree.giveUpLeaf(place);
+  dropDamagedLeaf(location: NodePlace, noteOf: (lost: readonly LostRows[]) => readonly LmdbWrite[]): boolean {
+    const bounds = this.#rows.get(rowKeyOf(location.row)) && this.#tree.giveUpLeaf(location);
     if (!bounds) return false;
     const { lower = "", upper } = bounds;
     const range = {

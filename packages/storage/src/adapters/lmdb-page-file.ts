@@ -85,10 +85,10 @@ export function isMarkedDamaged(directory: string): boolean {
   return tablePathsIn(directory).some((path) => existsSync(markerPathOf(path)));
 }
 
-/** Makes the next start mend the place, or else check the whole store. @returns the error to report now */
-export function markDamaged(path: string, cause: Error, place?: DamagePlace): QuorumError {
+/** Makes the next start mend that location, or else check the whole store. @returns the error to report now */
+export function markDamaged(path: string, cause: Error, location?: DamagePlace): QuorumError {
   try {
-    writeFileSync(markerPathOf(path), `${cause.message}\n${place ? JSON.stringify(place) : ""}`);
+    writeFileSync(markerPathOf(path), `${cause.message}\n${location ? JSON.stringify(location) : ""}`);
   } catch {
     // If the marker cannot be written, the next run finds the damage when it reads that page.
   }
@@ -96,11 +96,11 @@ export function markDamaged(path: string, cause: Error, place?: DamagePlace): Qu
   return new QuorumError({ code: "corrupt", message, cause });
 }
 
-/** @returns undefined unless a mark names a place. That is only a hint where to look */
-export function readMark(path: string): { readonly damage: string; readonly place: DamagePlace } | undefined {
+/** @returns undefined unless a mark names a location. That is only a hint where to look */
+export function readMark(path: string): { readonly damage: string; readonly location: DamagePlace } | undefined {
   try {
-    const [damage = "", place = ""] = readFileSync(markerPathOf(path), "utf8").split("\n");
-    return { damage, place: JSON.parse(place) as DamagePlace };
+    const [damage = "", location = ""] = readFileSync(markerPathOf(path), "utf8").split("\n");
+    return { damage, location: JSON.parse(location) as DamagePlace };
   } catch {
     return undefined;
   }

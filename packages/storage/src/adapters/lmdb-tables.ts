@@ -114,7 +114,7 @@ export class LmdbTables implements Tables {
         rowChecks,
         onDamage: (damage) => {
           if (this.#damage) return this.#damage;
-          this.#damage = markDamaged(path, damage, damage.place);
+          this.#damage = markDamaged(path, damage, damage.location);
           onDamage?.(this.#damage);
           return this.#damage;
         },

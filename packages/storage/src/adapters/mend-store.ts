@@ -74,7 +74,7 @@ export async function mendStore(options: MendOptions): Promise<boolean> {
     checkLmdbHeader(path);
     // With the mark, opening the tables would check them all.
     removeMark(path);
-    await new Mender(options, path, mark.damage).run(mark.place);
+    await new Mender(options, path, mark.damage).run(mark.location);
     log.warn("store.mended", { directory, damage: mark.damage });
     return true;
   } catch (cause) {
@@ -97,14 +97,14 @@ class Mender {
     this.#damage = damage;
   }
 
-  async run(place: DamagePlace): Promise<void> {
-    if (place.kind === "key")
-      return this.#finish(await this.#mendLeavesNear(place.table, Buffer.from(place.key, "latin1")));
+  async run(location: DamagePlace): Promise<void> {
+    if (location.kind === "key")
+      return this.#finish(await this.#mendLeavesNear(location.table, Buffer.from(location.key, "latin1")));
     // LMDB cannot even remove a row whose pages are damaged.
-    const isMended = await this.#mendLeavesNear(rowsTable, rowKeyOf(place.row));
+    const isMended = await this.#mendLeavesNear(rowsTable, rowKeyOf(location.row));
     const isDropped = await this.#withTables(
       (tables) =>
-        tables instanceof EncryptedTables && tables.dropDamagedLeaf(place, (lost) => this.#noteOf(tables, lost)),
+        tables instanceof EncryptedTables && tables.dropDamagedLeaf(location, (lost) => this.#noteOf(tables, lost)),
     );
     return this.#finish(isMended || isDropped);
   }

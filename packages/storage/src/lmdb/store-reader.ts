@@ -195,7 +195,7 @@ export class StoreReader {
     const damage = damageFrom(thrown);
     if (near) {
       damage.message = `table ${near.table}: ${damage.message}`;
-      damage.place = { kind: "key", table: near.table, key: asBuffer(near.key).toString("latin1") };
+      damage.location = { kind: "key", table: near.table, key: asBuffer(near.key).toString("latin1") };
     }
     return this.#options.onDamage(damage);
   }

@@ -30,7 +30,7 @@ export class TreeDamage extends Error {
   readonly path: PageExpectation[] = [];
   /** Set if the damage is in the header of this value's overflow pages. */
   overflow: Overflow | undefined;
-  place: DamagePlace | undefined;
+  location: DamagePlace | undefined;
 }
 
 /** Where a read or a write has met damage. It is stored in the clear, so it has no key of an encrypted store. */

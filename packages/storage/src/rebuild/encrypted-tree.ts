@@ -83,7 +83,7 @@ class TreeWriter implements DamagedTree<ExternalValue> {
   /** Notes the numbers of tables and rows that may stay in use. */
   *#noting(writes: Iterable<PlacedWrite>): Generator<PlacedWrite> {
     for (const write of writes) {
-      const { leaf, value = rootRow } = write.place ?? {};
+      const { leaf, value = rootRow } = write.location ?? {};
       this.#nextRow = Math.max(this.#nextRow, (leaf ?? rootRow) + 1, value + 1);
       const node = leaf === undefined || this.#tableNumbers.has(write.table) ? undefined : this.#node(leaf);
       const [number, ...others] = new Set(node?.keys.map((key) => key.charCodeAt(0)));

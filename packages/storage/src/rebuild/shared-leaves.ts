@@ -1,7 +1,7 @@
 /** Works out which leaves and large values a rebuilt store can share with the damaged one, instead of copying them. */
 import { Buffer } from "node:buffer";
 import { assert } from "@quorumfs/core";
-import type { Place } from "../salvage/salvaged-table.js";
+import type { RowLocation } from "../salvage/salvaged-table.js";
 
 /** Adjacent rows that need new leaves are collected up to this number, so that they fill them. */
 const pendingRowsMax = 1024;
@@ -11,7 +11,7 @@ export interface PlacedWrite {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
   /** Set if this is an unchanged row of the damaged store. Such rows come in order, and before other writes of their key. */
-  readonly place?: Place | undefined;
+  readonly location?: RowLocation | undefined;
   /** Set if no later write has this key, so that a large value can be stored at once. */
   readonly isFinal?: boolean;
 }
@@ -62,7 +62,7 @@ export function partsOfTables<Shared>(
     else for (const { key, value } of run.rows) others.set(key, value);
     draft.run = undefined;
   };
-  for (const { table, key: keyBytes, value: bytes, place = {}, isFinal } of writes) {
+  for (const { table, key: keyBytes, value: bytes, location = {}, isFinal } of writes) {
     const draft: TableDraft<Shared> = drafts.getOrInsertComputed(table, () => ({
       leaves: [],
       kept: new Map(),
@@ -70,9 +70,9 @@ export function partsOfTables<Shared>(
       run: undefined,
     }));
     const key = Buffer.from(keyBytes).toString("latin1");
-    const shared = bytes && place.value !== undefined ? tree.share(place.value, bytes) : undefined;
+    const shared = bytes && location.value !== undefined ? tree.share(location.value, bytes) : undefined;
     const value = shared ?? (bytes && Buffer.from(bytes));
-    const leaf = shared || place.value === undefined ? place.leaf : undefined;
+    const leaf = shared || location.value === undefined ? location.leaf : undefined;
     if (leaf !== draft.run?.leaf) endRun(draft);
     if (isFinal && value && tree.store) draft.others.set(key, tree.store({ key, value }).value);
     else if (leaf === undefined || !value) draft.others.set(key, value);

@@ -115,12 +115,12 @@ export function nodeAt(page: Buffer, start: number, range: LostRange): LeafNode 
 
 /** A value that lies beyond the end of the file is empty. */
 export function rowOfNode(file: PageFile, { key, value, valueBytes }: LeafNode, leaf: number | undefined): LeafRow {
-  if (typeof value !== "number") return { key, place: { leaf }, value: () => value };
+  if (typeof value !== "number") return { key, location: { leaf }, value: () => value };
   const end = pageHeaderBytes + valueBytes;
   const pages = Math.ceil(end / file.pageBytes);
   if (value + pages > file.pages) return { key, value: () => Buffer.alloc(0) };
   const read = () => file.read(value, pages).subarray(pageHeaderBytes, end);
-  return { key, place: { leaf, value }, overflow: { first: value, count: pages }, value: read };
+  return { key, location: { leaf, value }, overflow: { first: value, count: pages }, value: read };
 }
 
 export function byKey(a: { readonly key: Buffer }, b: { readonly key: Buffer }): number {

@@ -115,7 +115,7 @@ class EncryptedSalvage {
     const nodes: SoundNodes = {
       read: (id) => this.#soundNode(id),
       readAhead: (ids) => this.#readAhead(ids),
-      readValuesAhead: (next) => this.#readAhead(next.flatMap(({ place }) => place?.value ?? [])),
+      readValuesAhead: (next) => this.#readAhead(next.flatMap(({ location }) => location?.value ?? [])),
     };
     this.#subtrees = new Subtrees(nodes, options.observer);
     this.#reached.add(rootRow);
@@ -224,8 +224,8 @@ class EncryptedSalvage {
     return values.flatMap((value, index) => {
       const key = Buffer.from(keys[index] ?? "", "latin1");
       const read = () => ("row" in value ? (this.#read(value.row, this.#rows.all) ?? Buffer.alloc(0)) : value);
-      const place = { leaf: id, value: "row" in value ? value.row : undefined };
-      return key[0] === table ? [{ key: key.subarray(1), place, value: read }] : [];
+      const location = { leaf: id, value: "row" in value ? value.row : undefined };
+      return key[0] === table ? [{ key: key.subarray(1), location, value: read }] : [];
     });
   }
 

@@ -223,7 +223,7 @@ class LmdbSalvage {
 
   #rowOf(node: LeafNode, leaf?: number): LeafRow {
     const row = rowOfNode(this.#file, node, leaf);
-    const [first, pages] = [row.place?.value, Math.ceil((pageHeaderBytes + node.valueBytes) / this.#file.pageBytes)];
+    const [first, pages] = [row.location?.value, Math.ceil((pageHeaderBytes + node.valueBytes) / this.#file.pageBytes)];
     // A large value may look like a leaf.
     if (first !== undefined) this.#reached.addRun(first, pages);
     return row;

@@ -57,8 +57,8 @@ export function unreachedPages(file: ObservedFile, known?: KnownPages): Unreache
           yield { ...age, at: number, read: () => file.read(number, pages).subarray(pageHeaderBytes) };
         if (flags !== pageFlags.leaf) continue;
         const leaf = leafAt(number, age);
-        for (const [index, { place }] of leaf.rows().entries())
-          if (place?.value === undefined) yield { ...age, at: undefined, read: readerOf(leaf, index) };
+        for (const [index, { location }] of leaf.rows().entries())
+          if (location?.value === undefined) yield { ...age, at: undefined, read: readerOf(leaf, index) };
       }
     },
   };

@@ -8,7 +8,7 @@ import type { PageRun } from "../lmdb/page-set.js";
 const rowsAhead = 64;
 
 /** Where a row is stored: in which pages or, in an encrypted store, in which rows of its tree. */
-export interface Place {
+export interface RowLocation {
   readonly leaf?: number | undefined;
   /** Set if the value is too large for its leaf. */
   readonly value?: number | undefined;
@@ -17,7 +17,7 @@ export interface Place {
 export interface SalvagedRow {
   readonly key: Buffer;
   readonly value: Buffer;
-  readonly place?: Place | undefined;
+  readonly location?: RowLocation | undefined;
 }
 
 /** The keys from `start` (inclusive; empty for the lowest) to `end` (exclusive; undefined for no limit). */
@@ -50,7 +50,7 @@ export type RowChecks = Readonly<Record<string, RowCheck>>;
 /** A row whose value is read only when it is needed. */
 export interface LeafRow {
   readonly key: Buffer;
-  readonly place?: Place | undefined;
+  readonly location?: RowLocation | undefined;
   /** The pages of a value that LMDB keeps outside its leaf. */
   readonly overflow?: PageRun;
   value(): Buffer;
@@ -159,7 +159,7 @@ export function tableOfLeaves(
   };
   function* withValues(rows: readonly LeafRow[]): Generator<SalvagedRow> {
     ahead?.readValuesAhead(rows);
-    for (const row of rows) yield { key: row.key, value: row.value(), place: row.place };
+    for (const row of rows) yield { key: row.key, value: row.value(), location: row.location };
   }
   return {
     lost: joinedRanges(lost),
@@ -196,7 +196,7 @@ export function withRows(
   function* changed(from: number, to: number, isWanted: KeyFilter): Generator<SalvagedRow> {
     for (const name of names.slice(from, to)) {
       const [row, key] = [changes.get(name), Buffer.from(name, "latin1")];
-      if (row && isWanted(key)) yield { key, value: row.value(), place: row.place };
+      if (row && isWanted(key)) yield { key, value: row.value(), location: row.location };
     }
   }
   return {

@@ -24,7 +24,7 @@ export interface UnreachedLeaf extends Age {
 
 /** A value whose key is unknown. */
 export interface UnreachedValue extends Age {
-  /** As in `Place.value`. */
+  /** As in `RowLocation.value`. */
   readonly at: number | undefined;
   /** The value, perhaps followed by zeros. */
   read(): Buffer;
@@ -75,7 +75,7 @@ export function findRows(
       const other = found.get(name);
       names.push(name);
       if (other && !isNewer(age, other)) continue;
-      found.set(name, { ...age, key: Buffer.from(row.key), place: row.place, value: readerOf(leaf, index) });
+      found.set(name, { ...age, key: Buffer.from(row.key), location: row.location, value: readerOf(leaf, index) });
     }
     const [first, last] = [names[0], names.at(-1)];
     if (first && last) spans.push({ ...age, first, last });
@@ -120,7 +120,7 @@ export function findValues(wanted: Iterable<WantedRow>, values: Iterable<Unreach
 }
 
 export function rowOfValue(key: Buffer, value: UnreachedValue, length: number): LeafRow {
-  return { key, place: { value: value.at }, value: () => value.read().subarray(0, length) };
+  return { key, location: { value: value.at }, value: () => value.read().subarray(0, length) };
 }
 
 export function lengthWithoutZeros(padded: Buffer): number {

@@ -32,7 +32,7 @@ export interface TreeRows {
   /** @returns undefined if the row is missing or unreadable; a returned row may be partly damaged */
   read(id: number): Buffer | undefined;
   /** Called if a node is damaged. @returns the error to throw */
-  onDamage?(error: QuorumError, place: NodePlace): QuorumError;
+  onDamage?(error: QuorumError, location: NodePlace): QuorumError;
 }
 
 /** The state needed to reopen a tree. */
@@ -285,13 +285,13 @@ export class OrderedTree {
     if (cached) return cached;
     const row = this.#rows.read(id);
     const node = row && EncodedNode.of(row);
-    if (!node) throw this.#rows.onDamage?.(damagedRowError(id), this.#placeOf(id)) ?? damagedRowError(id);
+    if (!node) throw this.#rows.onDamage?.(damagedRowError(id), this.#locationOf(id)) ?? damagedRowError(id);
     this.#caches[node.kind].set(id, node);
     return node;
   }
 
   /** The branches above a node were read just before it, so they are in memory. */
-  #placeOf(row: number): NodePlace {
+  #locationOf(row: number): NodePlace {
     const nodes = [...this.#dirtyNodes, ...this.#caches.branch];
     const parentOf = (id: number) =>
       nodes.find(([, node]) => node.kind === "branch" && node.children.includes(id))?.[0];

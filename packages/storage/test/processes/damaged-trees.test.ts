@@ -157,8 +157,8 @@ describe("a store with a flipped bit", () => {
     [
       "in a page's header or node offsets",
       (random: number) => {
-        const place = Math.floor(random * (file.length / pageBytes) * 64);
-        return Math.floor(place / 64) * pageBytes + (place % 64);
+        const location = Math.floor(random * (file.length / pageBytes) * 64);
+        return Math.floor(location / 64) * pageBytes + (location % 64);
       },
     ],
     ["anywhere", (random: number) => Math.floor(random * file.length)],

@@ -198,7 +198,7 @@ describe.each([
   function largePageIn(directory: string): number {
     using sound = readDamagedStore(optionsOf(directory));
     const rows = [...(sound.file.encryptedRows ?? sound.table("records")).rows()];
-    return rows.find(({ value }) => value.length > large.a.length).place.value;
+    return rows.find(({ value }) => value.length > large.a.length).location.value;
   }
 
   test("offers its journal's copy of a damaged row that has no check", () => {

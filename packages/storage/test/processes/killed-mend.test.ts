@@ -40,9 +40,9 @@ testWith("strace").each(isSoak ? [false, true] : [false])(
     await first.commit(names.map((key) => ({ table: first.table("records"), key, value: Buffer.alloc(500) })));
     await first.close();
     using store = readDamagedStore({ directory: sound, keys });
-    const { leaf } = [...store.table("records").rows()][150].place;
+    const { leaf } = [...store.table("records").rows()][150].location;
     const page = keys
-      ? [...store.file.encryptedRows.rows()].find(({ key }) => key.equals(rowKeyOf(leaf))).place.value
+      ? [...store.file.encryptedRows.rows()].find(({ key }) => key.equals(rowKeyOf(leaf))).location.value
       : leaf;
 
     const read = async () => {

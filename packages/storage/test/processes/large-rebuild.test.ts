@@ -29,9 +29,9 @@ const script = `
 
   const sound = readDamagedStore({ directory, keys });
   const { pages, path, encryptedRows = sound.table("records") } = sound.file;
-  const [, , , , , , { place }] = encryptedRows.rows();
+  const [, , , , , , { location }] = encryptedRows.rows();
   const [{ root }] = tablesOf(pages, newestCommit(pages)).values();
-  for (const page of [root, place.leaf]) writeSync(openSync(path, "r+"), Buffer.alloc(4096), 0, 4096, page * 4096);
+  for (const page of [root, location.leaf]) writeSync(openSync(path, "r+"), Buffer.alloc(4096), 0, 4096, page * 4096);
 
   const heap = () => (gc(), process.memoryUsage().heapUsed);
   const [before, steps] = [heap(), new Set()];

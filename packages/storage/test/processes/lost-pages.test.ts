@@ -147,7 +147,8 @@ describe.each([
         (list.kind === "inline" ? list.bytes : pageAt(list.page).subarray(24)).fill(0);
     }
     const rows = [...(before.file.encryptedRows ?? before.table("records")).rows()];
-    for (const { place } of rows) for (const page of [place.leaf, place.value ?? place.leaf]) pageAt(page).fill(0);
+    for (const { location } of rows)
+      for (const page of [location.leaf, location.value ?? location.leaf]) pageAt(page).fill(0);
     writeFileSync(join(directory, file), bytes);
     using store = readDamagedStore(optionsOf(directory));
     expect(wholeFilesIn(store, model).current).toBeLessThan(model.size);
@@ -156,8 +157,8 @@ describe.each([
   test("finds the large values of a leaf that is lost", () => {
     using before = readDamagedStore(optionsOf(without([])));
     const rows = [...(before.file.encryptedRows ?? before.table("contents")).rows()];
-    const { leaf } = rows.filter(({ place }) => place.value).at(-40).place;
-    const inLeaf = rows.filter(({ place }) => place.leaf === leaf && !place.value);
+    const { leaf } = rows.filter(({ location }) => location.value).at(-40).location;
+    const inLeaf = rows.filter(({ location }) => location.leaf === leaf && !location.value);
     using store = readDamagedStore(optionsOf(without([leaf])));
     expect(store.damage).not.toEqual([]);
     expect(wholeFilesIn(store).current).toBeGreaterThanOrEqual(files.size - inLeaf.length);

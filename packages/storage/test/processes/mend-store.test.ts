@@ -18,7 +18,7 @@ import { adoptStore, markIfRestored } from "../../src/adapters/store-origin.js";
 import { mendStore } from "../../src/adapters/mend-store.js";
 import { ShrinkingTables } from "../../src/adapters/shrinking-tables.js";
 import { mendNotesIn } from "../../src/mend/mend-notes.js";
-import { isInRange, isLost, type Place } from "../../src/salvage/salvaged-table.js";
+import { isInRange, isLost, type RowLocation } from "../../src/salvage/salvaged-table.js";
 import { rowKeyOf } from "../../src/tree/tree-root.js";
 
 const [pageBytes, sectorBytes, rowCount] = [4096, 512, 1500];
@@ -79,7 +79,7 @@ describe.each([
   let root: TemporaryDirectory;
   let directory: string;
   /** Where the key of each row is, and its value if that is elsewhere. */
-  const offsets: Record<string, Place[]> = {};
+  const offsets: Record<string, RowLocation[]> = {};
   const open = () => openLmdbDisk({ directory, keys, rowChecks });
   const mend = () =>
     mendStore({
@@ -104,13 +104,16 @@ describe.each([
     await write("contents", range(200), (index) => noise(String(index), 3000));
     using store = readDamagedStore({ directory, keys });
     const inLmdb = new Map(
-      [...(store.file.encryptedRows?.rows() ?? [])].map(({ key, place }) => [key.join(), place.value ?? place.leaf]),
+      [...(store.file.encryptedRows?.rows() ?? [])].map(({ key, location }) => [
+        key.join(),
+        location.value ?? location.leaf,
+      ]),
     );
     const offsetOf = (id = 0) => pageBytes * (keys ? inLmdb.get(rowKeyOf(id).join()) : id);
     for (const table of store.tableNames)
-      offsets[table] = [...store.table(table).rows()].map(({ place }) => ({
-        leaf: offsetOf(place.leaf),
-        value: offsetOf(place.value),
+      offsets[table] = [...store.table(table).rows()].map(({ location }) => ({
+        leaf: offsetOf(location.leaf),
+        value: offsetOf(location.value),
       }));
     directory = join(root.path, "copy", "store");
   });
@@ -250,9 +253,9 @@ describe.each([
     await write("records", range(100, 450), (index) => recordOf(index, 2));
     {
       using store = readDamagedStore({ directory, keys });
-      const { leaf } = [...store.table("records").rows()].find(({ key }) => key.equals(keyOf(500))).place;
+      const { leaf } = [...store.table("records").rows()].find(({ key }) => key.equals(keyOf(500))).location;
       const rows = [...(store.file.encryptedRows?.rows() ?? [])];
-      const node = rows.find(({ key }) => key.equals(rowKeyOf(leaf)))?.place;
+      const node = rows.find(({ key }) => key.equals(rowKeyOf(leaf)))?.location;
       const at = pageBytes * (node?.value ?? node?.leaf ?? leaf);
       const descriptor = fs.openSync(path, "r+");
       fs.writeSync(descriptor, Buffer.alloc(pageBytes), 0, pageBytes, at);
@@ -301,7 +304,7 @@ describe.each([
   if (keys) {
     test("leaves a leaf of LMDB that has lost rows to the rebuild", async () => {
       using store = readDamagedStore({ directory: join(root.path, "sound"), keys });
-      zero([...store.file.encryptedRows.rows()].at(-100).place.leaf * pageBytes);
+      zero([...store.file.encryptedRows.rows()].at(-100).location.leaf * pageBytes);
       expect([await scan("contents"), await mend()]).toEqual([true, false]);
     });
     return;
