@@ -15,7 +15,7 @@ import { latin1 } from "../journal/layer.js";
 import type { LostRows } from "../mend/mend-notes.js";
 import { partOf } from "../salvage/encrypted-salvage.js";
 import type { TreeChange } from "../tree/node-change.js";
-import { emptyTree, type NodePlace, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
+import { emptyTree, type NodeLocation, OrderedTree, type TreeRows } from "../tree/ordered-tree.js";
 import type { TreePrefetch } from "../tree/tree-prefetch.js";
 import { decodeRoot, encodeRoot, rootRow, rowKeyOf, rowNumberOf, rowsTable, type TreeRoot } from "../tree/tree-root.js";
 import type { LmdbWrite, Tables } from "./lmdb-tables.js";
@@ -126,7 +126,7 @@ export class EncryptedTables implements Tables {
    * @param noteOf writes for the same commit
    * @returns false if there is no such leaf. A row that is missing altogether may yet be found by a scan
    */
-  dropDamagedLeaf(location: NodePlace, noteOf: (lost: readonly LostRows[]) => readonly LmdbWrite[]): boolean {
+  dropDamagedLeaf(location: NodeLocation, noteOf: (lost: readonly LostRows[]) => readonly LmdbWrite[]): boolean {
     const bounds = this.#rows.get(rowKeyOf(location.row)) && this.#tree.giveUpLeaf(location);
     if (!bounds) return false;
     const { lower = "", upper } = bounds;

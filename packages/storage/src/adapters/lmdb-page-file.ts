@@ -18,7 +18,7 @@ import type { RowCheck } from "../lmdb/page-cache.js";
 import { type DiskRead, PageFetcher } from "../lmdb/page-fetcher.js";
 import { findTreeDamage, type PageFile, unlessDamaged } from "../lmdb/tree-check.js";
 import { locateFlippedBit } from "../lmdb/tree-mend.js";
-import type { DamagePlace } from "../lmdb/tree-page.js";
+import type { DamageLocation } from "../lmdb/tree-page.js";
 import { occasionally, withCheckProgress } from "../salvage/progress.js";
 import { openIfExists } from "./lmdb-header.js";
 import { ReadAhead } from "./read-ahead.js";
@@ -86,7 +86,7 @@ export function isMarkedDamaged(directory: string): boolean {
 }
 
 /** Makes the next start mend that location, or else check the whole store. @returns the error to report now */
-export function markDamaged(path: string, cause: Error, location?: DamagePlace): QuorumError {
+export function markDamaged(path: string, cause: Error, location?: DamageLocation): QuorumError {
   try {
     writeFileSync(markerPathOf(path), `${cause.message}\n${location ? JSON.stringify(location) : ""}`);
   } catch {
@@ -97,10 +97,10 @@ export function markDamaged(path: string, cause: Error, location?: DamagePlace):
 }
 
 /** @returns undefined unless a mark names a location. That is only a hint where to look */
-export function readMark(path: string): { readonly damage: string; readonly location: DamagePlace } | undefined {
+export function readMark(path: string): { readonly damage: string; readonly location: DamageLocation } | undefined {
   try {
     const [damage = "", location = ""] = readFileSync(markerPathOf(path), "utf8").split("\n");
-    return { damage, location: JSON.parse(location) as DamagePlace };
+    return { damage, location: JSON.parse(location) as DamageLocation };
   } catch {
     return undefined;
   }

@@ -16,7 +16,7 @@ import { lockDirectory } from "@quorumfs/platform";
 import type { DataKeys } from "../encryption/data-keys.js";
 import { journalTable } from "../journal/lost-commits.js";
 import { freePagesOf, newestCommit, tablesOf } from "../lmdb/tree-check.js";
-import { type DamagePlace, TreeDamage } from "../lmdb/tree-page.js";
+import { type DamageLocation, TreeDamage } from "../lmdb/tree-page.js";
 import { badLeafNear, type SuspectTable } from "../mend/bad-leaf.js";
 import { appendLeafCommit, requireReplaceable } from "../mend/leaf-commit.js";
 import { type LostRows, noteWrite } from "../mend/mend-notes.js";
@@ -97,7 +97,7 @@ class Mender {
     this.#damage = damage;
   }
 
-  async run(location: DamagePlace): Promise<void> {
+  async run(location: DamageLocation): Promise<void> {
     if (location.kind === "key")
       return this.#finish(await this.#mendLeavesNear(location.table, Buffer.from(location.key, "latin1")));
     // LMDB cannot even remove a row whose pages are damaged.

@@ -11,7 +11,7 @@ import { denied, formatBytes, QuorumError } from "@quorumfs/core";
 import { volumeSpace } from "@quorumfs/platform";
 import { isUnreadable } from "../content/system-error.js";
 import type { DataKeys } from "../encryption/data-keys.js";
-import type { DamagePlace } from "../lmdb/tree-page.js";
+import type { DamageLocation } from "../lmdb/tree-page.js";
 import { EncryptedTables } from "./encrypted-tables.js";
 import type { PackTree } from "./in-place-shrink.js";
 import { isCheckedAtStart, markDamaged } from "./lmdb-page-file.js";
@@ -104,9 +104,9 @@ function openEncrypted(directory: string, keys: DataKeys, options: OpenOptions):
   let tables: EncryptedTables;
   const lmdb = openLmdb(directory, { ...options, packTree: () => tables.pack() });
   let damage: QuorumError | undefined;
-  const onDamage = (cause: QuorumError, place: DamagePlace): QuorumError => {
+  const onDamage = (cause: QuorumError, location: DamageLocation): QuorumError => {
     if (damage) return damage;
-    damage = markDamaged(path, cause, place);
+    damage = markDamaged(path, cause, location);
     options.onDamage?.(damage);
     return damage;
   };

@@ -30,11 +30,11 @@ export class TreeDamage extends Error {
   readonly path: PageExpectation[] = [];
   /** Set if the damage is in the header of this value's overflow pages. */
   overflow: Overflow | undefined;
-  location: DamagePlace | undefined;
+  location: DamageLocation | undefined;
 }
 
 /** Where a read or a write has met damage. It is stored in the clear, so it has no key of an encrypted store. */
-export type DamagePlace =
+export type DamageLocation =
   /** In the leaf of this key, which is in Latin-1, or near it. */
   | { readonly kind: "key"; readonly table: string; readonly key: string }
   /** In a node of an encrypted tree. */

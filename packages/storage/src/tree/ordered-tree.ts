@@ -9,7 +9,7 @@
 import { Buffer } from "node:buffer";
 import { assert, GenerationCache, QuorumError } from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
-import type { DamagePlace } from "../lmdb/tree-page.js";
+import type { DamageLocation } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
 import { packedLeaves } from "./packed-leaves.js";
 import { type Branch, decodeNode, EncodedNode, type ExternalValue, type TreeNode } from "./tree-node.js";
@@ -25,14 +25,14 @@ const cachedMax = { leaf: withinMemoryLimit(4096), branch: withinMemoryLimit(819
 /** Packing so many takes a few milliseconds. */
 const packedLeavesMax = 32;
 
-export type NodePlace = Extract<DamagePlace, { kind: "node" }>;
+export type NodeLocation = Extract<DamageLocation, { kind: "node" }>;
 
 /** The underlying unordered row store. */
 export interface TreeRows {
   /** @returns undefined if the row is missing or unreadable; a returned row may be partly damaged */
   read(id: number): Buffer | undefined;
   /** Called if a node is damaged. @returns the error to throw */
-  onDamage?(error: QuorumError, location: NodePlace): QuorumError;
+  onDamage?(error: QuorumError, location: NodeLocation): QuorumError;
 }
 
 /** The state needed to reopen a tree. */
@@ -186,7 +186,7 @@ export class OrderedTree {
    *
    * @returns its bounds; undefined if the node is sound, a branch, or not at that place
    */
-  giveUpLeaf({ row, ancestors }: NodePlace): Omit<FoundLeaf, "leaf"> | undefined {
+  giveUpLeaf({ row, ancestors }: NodeLocation): Omit<FoundLeaf, "leaf"> | undefined {
     const read = (id: number): TreeNode | undefined => {
       const bytes = this.#rows.read(id);
       return bytes && decodeNode(bytes);
@@ -291,7 +291,7 @@ export class OrderedTree {
   }
 
   /** The branches above a node were read just before it, so they are in memory. */
-  #locationOf(row: number): NodePlace {
+  #locationOf(row: number): NodeLocation {
     const nodes = [...this.#dirtyNodes, ...this.#caches.branch];
     const parentOf = (id: number) =>
       nodes.find(([, node]) => node.kind === "branch" && node.children.includes(id))?.[0];
