@@ -1513,7 +1513,7 @@ export interface NotificationRule {
   /** The region in the ARN that an S3 client gave. It has no effect, and is only stored to be returned. */
   readonly region?: string;
 }
-/** Durations are texts like `15m`, `6h` or `7d`, and at least a minute. */
+/** Durations are texts like `15min`, `6h` or `7d`, and at least a minute. */
 export interface SnapshotSchedule {
   /** The time between two snapshots. The first is taken at once. */
   readonly every: string;

@@ -304,7 +304,12 @@ export {
   ruleForChange,
   targetArn,
 } from "./bucket-rules/notifications.js";
-export { checkSnapshotSchedule, type SnapshotSchedule } from "./bucket-rules/snapshot-schedule.js";
+export {
+  checkSnapshotSchedule,
+  refuseBareMinutes,
+  spelledOutSchedule,
+  type SnapshotSchedule,
+} from "./bucket-rules/snapshot-schedule.js";
 export { checkWebsite, type WebsiteRedirect, type WebsiteSettings } from "./bucket-rules/website.js";
 export { placesAtOnce, type ShardPlace } from "./coding/at-once.js";
 export {
@@ -637,7 +642,7 @@ export {
 export { addressOf, isLoopback, isWildcard, parseEndpoint, splitAddress } from "./units/address.js";
 export { formatBytes, parseBytes } from "./units/bytes.js";
 export { countText } from "./units/count.js";
-export { durationText, parseDuration, parseKeepDuration } from "./units/duration.js";
+export { durationText, parseDuration, parseKeepDuration, withMinutesSpelledOut } from "./units/duration.js";
 export { parsePercentage } from "./units/percentage.js";
 export { tryParseJson } from "./units/json.js";
 export { keyOf } from "./units/key-of.js";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "@jest/globals";
 import { formatBytes, parseBytes } from "../src/units/bytes.js";
-import { parseDuration, parseKeepDuration } from "../src/units/duration.js";
+import { parseDuration, parseKeepDuration, withMinutesSpelledOut } from "../src/units/duration.js";
 import { parsePercentage } from "../src/units/percentage.js";
 
 describe("sizes", () => {
@@ -48,6 +48,8 @@ describe("durations", () => {
     expect(() => parseKeepDuration("1m")).toThrow("write 1min, or 30d");
     for (const text of ["2m3d", "1d6m", "1.5m", "1m12h"]) expect(() => parseKeepDuration(text)).toThrow("months");
     for (const text of ["1min", "1h30m", "500ms", "30d"]) expect(parseKeepDuration(text)).toBe(parseDuration(text));
+    for (const text of ["90m", "1m500ms", "5min"])
+      expect(parseKeepDuration(withMinutesSpelledOut(text))).toBe(parseDuration(text));
   });
 });
 

@@ -192,6 +192,7 @@ test.each([
   ["REGION_NAME=eu-west-1", "--region=eu-west-1"],
   ["SERVER_URL=https://s3.example.com", "--public-url=https://s3.example.com"],
   ["API_STALE_UPLOADS_EXPIRY=24h", "--abandon-uploads=24h"],
+  ["API_STALE_UPLOADS_EXPIRY=90m", "--abandon-uploads=90min"],
   ["PROMETHEUS_AUTH_TYPE=public", "--minio-metrics=public"],
   ["BROWSER=off", "--console-port=off"],
   ["BROWSER_REDIRECT_URL=https://ui.example.com", "--console-url=https://ui.example.com"],

@@ -8,6 +8,7 @@ import {
   partitionCount,
   replicasToSurvive,
   survivesMax,
+  parseKeepDuration,
 } from "@quorumfs/core";
 import type { EncryptionSettings } from "@quorumfs/platform";
 import { parseTlsNames } from "@quorumfs/security";
@@ -311,7 +312,7 @@ export function binaryConfigOf(values: SuperNodeFlags): BinaryConfig {
       hasMinioRules: values["minio-rules"],
       hasFirstBucket: values["first-bucket"],
       deadAfterMs: values["dead-after"] === "0" ? 0 : parseDuration(values["dead-after"]),
-      lifecycleDayMs: parseDuration(values["lifecycle-day"]),
+      lifecycleDayMs: parseKeepDuration(values["lifecycle-day"]),
       reseedLost: values["reseed-lost"] === "" ? [] : values["reseed-lost"].split(",").map(Number),
       reseedFrom: values["reseed-from"].flatMap((text) => String(text).split(",")).filter((address) => address !== ""),
     }),

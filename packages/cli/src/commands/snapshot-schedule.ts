@@ -1,5 +1,5 @@
 import type { SnapshotSchedule } from "@quorumfs/client";
-import { invalidArgument, isReadOnlyHere, parseKeepDuration } from "@quorumfs/core";
+import { invalidArgument, isReadOnlyHere, spelledOutSchedule } from "@quorumfs/core";
 import { command } from "../command.js";
 import { operationOptions } from "../context.js";
 
@@ -23,14 +23,13 @@ export const schedule = command({
   async run({ operands: [bucket = ""], values }, context) {
     const hasFields = [values.every, values.keep, values.lock].some((value) => value !== undefined);
     if (values.off && hasFields) throw invalidArgument("--off excludes --every, --keep and --lock");
-    for (const given of [values.every, values.lock])
-      if (given !== undefined && given !== "none") parseKeepDuration(given);
     const { buckets, sites } = await context.cluster();
     const call = operationOptions(context);
     const { site } = await buckets.info(bucket, call);
     const isCopy = isReadOnlyHere({ site });
     const { settings, revision } = await buckets.settings(bucket, call);
-    const before = isCopy ? site?.schedule : settings.snapshotSchedule;
+    const stored = isCopy ? site?.schedule : settings.snapshotSchedule;
+    const before = stored && spelledOutSchedule(stored);
     const { every = before?.every, keep = before?.keep, lock = before?.lock ?? "none" } = values;
     const isComplete = every !== undefined && keep !== undefined;
     if (hasFields && !isComplete) throw invalidArgument("a new schedule needs --every and --keep");

@@ -20,6 +20,7 @@ import {
   parseBytes,
   parseKeepDuration,
   publicAccessBlock,
+  refuseBareMinutes,
   type SettingKindIn,
   settingKindsIn,
   storedSettings,
@@ -146,6 +147,7 @@ export async function planBucket(
   const change = settingsChange({ ...declared, settings: { ...declared.settings, ...opening } }, before, prune);
   // Fails now if the SuperNode is going to refuse the change.
   changeSettings(before, change, name);
+  if (change.snapshotSchedule) refuseBareMinutes(change.snapshotSchedule);
   if (bucket && change.leadingSlash) {
     const { requireNoLeadingSlash } = await import("@quorumfs/connectors");
     await requireNoLeadingSlash({ cluster: fs, call: options }, name);

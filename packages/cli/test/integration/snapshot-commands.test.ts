@@ -139,7 +139,8 @@ test("a schedule is set, changed field by field and removed, and apply and a bac
 
 test.each([
   ["--every 1h", "needs --every and --keep"],
-  ["--every 5s --keep 1", "from 1m"],
+  ["--every 5s --keep 1", "from 1min"],
+  ["--every 1d --keep 1 --lock 1m", "write 1min, or 30d"],
   ["--every 1h --keep 0", "1 to 200"],
   ["--every 1h --keep 1 --lock 30d", "locked at once"],
   ["--off --keep 1", "excludes"],

@@ -10,6 +10,7 @@ import {
   QuorumError,
   type Log,
   type Random,
+  refuseBareMinutes,
 } from "@quorumfs/core";
 import {
   AccessServiceService,
@@ -126,6 +127,7 @@ export function bucketsOf(deps: BucketsDeps): Buckets {
     },
     async setSettings(name, change, options = {}) {
       checkBucketName(name);
+      if (change.snapshotSchedule) refuseBareMinutes(change.snapshotSchedule);
       if (change.leadingSlash) await requireNoLeadingSlash(deps.files, name, options);
       const { ifRevision, actsFor, encryptionForm } = options;
       const feedCursor = change.notifications ? await feedCursorFor(deps, { name, change }, options) : undefined;

@@ -1,5 +1,6 @@
 import {
   checkSnapshotSchedule,
+  refuseBareMinutes,
   type FollowPreview,
   invalidArgument,
   type SiteBucketStatus,
@@ -187,6 +188,7 @@ export function sitesOf(control: ControlPlane, clock: Clock): Sites {
     replicate: change("replicate"),
     async schedule(bucket, schedule, options) {
       if (schedule) checkSnapshotSchedule(schedule, bucket);
+      if (schedule) refuseBareMinutes(schedule);
       await change("schedule", schedule ?? undefined)(bucket, options);
     },
     stop: change("stop"),

@@ -20,6 +20,7 @@ import {
   withStatements,
   type WrittenStatement,
   writtenStatements,
+  spelledOutSchedule,
 } from "@quorumfs/core";
 import { unlessDenied } from "../unless-missing.js";
 import type { Restoration } from "./restoration.js";
@@ -253,6 +254,7 @@ export class SettingsRestorer {
     const { saved: savedBucket, bucket } = this.#restoration;
     const [saved, present] = [this.#saved, this.#present];
     if (saved[kind] === undefined || isDeepStrictEqual(saved[kind], present[kind])) return false;
+    if (kind === "snapshotSchedule") return !isDeepStrictEqual(spelledOutSchedule(saved[kind]), present[kind]);
     if (kind === "publicAccessBlock") return !hasBlock(present, saved);
     if (kind === "objectLock") return !present.objectLock || saved.objectLock?.defaultRetention !== undefined;
     return kind !== "policy" || missingStatements(saved, present, { from: savedBucket.name, to: bucket }).length > 0;
@@ -300,7 +302,9 @@ export class SettingsRestorer {
   async #set(change: Documents, condition = {}): Promise<void> {
     const { run, cluster, options, bucket } = this.#restoration;
     if (Object.keys(change).length === 0) return;
-    if (!options.dryRun) await cluster.buckets.setSettings(bucket, change, { ...run.call, ...condition });
+    const { snapshotSchedule: schedule } = change;
+    const documents = { ...change, ...(schedule && { snapshotSchedule: spelledOutSchedule(schedule) }) };
+    if (!options.dryRun) await cluster.buckets.setSettings(bucket, documents, { ...run.call, ...condition });
     this.#present = { ...this.#present, ...change };
   }
 }

@@ -48,6 +48,8 @@ interface RunOptions {
   readonly keepsTimes?: boolean;
   /** As if the disks had only this much room. */
   readonly roomBytes?: number;
+  /** As if the bucket had these settings. */
+  readonly settings?: object;
   /** Runs before each read and put of the command. */
   readonly before?: (name: string) => unknown;
   /** Runs before each delete and purge of the command. */
@@ -56,7 +58,7 @@ interface RunOptions {
 
 /** Runs `quorumfs backup COMMAND PLACE ...`. The clock advances by a second for each run. */
 async function backup(command: string, args: readonly string[] = [], options: RunOptions = {}) {
-  const { on = source, before, beforeDelete, keepsTimes = true, roomBytes } = options;
+  const { on = source, before, beforeDelete, keepsTimes = true, roomBytes, settings } = options;
   nowMs += 1000;
   const clock = Object.assign(new VirtualClock({ wallMs: 0 }), { wallMs: () => nowMs });
   const connectTo = async (): Promise<QuorumFs> => {
@@ -64,6 +66,7 @@ async function backup(command: string, args: readonly string[] = [], options: Ru
     const [read, put, remove] = [client.read.bind(client), client.put.bind(client), client.delete.bind(client)];
     const status = client.status.bind(client);
     if (!keepsTimes) client.status = async () => ({ ...(await status()), key: { name: "app", allow: ["all:*"] } });
+    if (settings) client.buckets.settings = async () => ({ settings });
     if (roomBytes) client.buckets.planStore = async () => ({ after: { roomBytes }, copiesRoomBytes: roomBytes });
     return Object.assign(client, {
       read: async (...call: Parameters<typeof read>) => (await before?.(call[0]), read(...call)),
@@ -334,6 +337,16 @@ describe("restore", () => {
     const dryRun = (options) => backup("restore", [bucket, "--dry-run"], { on: target, ...options });
     expect(await dryRun({})).toMatchObject({ code: 0, restored: 1 });
     expect(await dryRun({ roomBytes: 4 })).toMatchObject({ code: 9, err: expect.stringContaining("5 B do not fit") });
+  });
+
+  test("a saved snapshot schedule may have the bare m that a new one may not", async () => {
+    const settings = { snapshotSchedule: { every: "90m", keep: 2 } };
+    await expect(fs.buckets.setSettings(bucket, settings)).rejects.toThrow("write 90min");
+    await fs.buckets.setSettings(bucket, { tags: { team: "a" } });
+    await create({ settings });
+    for (const _ of [1, 2]) expect(await backup("restore", [bucket], { on: target })).toMatchObject({ code: 0 });
+    expect((await restored.buckets.settings(bucket)).settings.snapshotSchedule).toEqual({ every: "90min", keep: 2 });
+    await restored.buckets.setSettings(bucket, { snapshotSchedule: null });
   });
 
   test("lists the settings that an existing bucket lacks, unless only a path is asked for", async () => {

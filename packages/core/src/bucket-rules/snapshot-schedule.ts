@@ -1,8 +1,8 @@
 import { ensure, hasOnly } from "../access/document-checks.js";
-import { parseDuration } from "../units/duration.js";
+import { parseDuration, parseKeepDuration, withMinutesSpelledOut } from "../units/duration.js";
 import { retentionMsMax } from "../versions/bucket-versioning.js";
 
-/** Durations are texts like `15m`, `6h` or `7d`, and at least a minute. */
+/** Durations are texts like `15min`, `6h` or `7d`, and at least a minute. */
 export interface SnapshotSchedule {
   /** The time between two snapshots. The first is taken at once. */
   readonly every: string;
@@ -32,6 +32,19 @@ export function checkSnapshotSchedule(schedule: unknown, bucket: string): void {
     bucket.length <= bucketCharsMax,
     `a snapshot schedule needs a bucket whose name has at most ${bucketCharsMax} characters`,
   );
+}
+
+/** For a schedule that a user has written. Stored ones may have a bare `m`. @throws QuorumError `invalid_argument` */
+export function refuseBareMinutes({ every, lock }: SnapshotSchedule): void {
+  for (const text of [every, lock]) if (typeof text === "string") parseKeepDuration(text);
+}
+
+/** A stored schedule, in the form in which it can be set again. */
+export function spelledOutSchedule(
+  stored: Omit<SnapshotSchedule, "lock"> & { readonly lock?: string | undefined },
+): SnapshotSchedule {
+  const { every, keep, lock } = stored;
+  return { every: withMinutesSpelledOut(every), keep, ...(lock && { lock: withMinutesSpelledOut(lock) }) };
 }
 
 function checkDuration(field: string, text: unknown): number {

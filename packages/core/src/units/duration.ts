@@ -38,6 +38,11 @@ export function parseKeepDuration(text: string): number {
   );
 }
 
+/** For a duration in which `m` is known to mean minutes, so that {@link parseKeepDuration} takes it. */
+export function withMinutesSpelledOut(text: string): string {
+  return text.replace(/m(?!s|in)/g, "min");
+}
+
 /** Formats a duration: `9 s`, `3 min 20 s`, `2 h 5 min`, `13 days 4 h`. */
 export function durationText(seconds: number): string {
   const whole = Math.ceil(seconds);

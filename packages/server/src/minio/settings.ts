@@ -1,6 +1,6 @@
 /** Turns MinIO's command and its `MINIO_*` variables into the server's settings, and into what has no flag here. */
 import { join, normalize } from "node:path";
-import { addressOf, invalidArgument, isLoopback } from "@quorumfs/core";
+import { addressOf, invalidArgument, isLoopback, withMinutesSpelledOut } from "@quorumfs/core";
 import { isRegion } from "@quorumfs/s3-gateway/config";
 import { parseLocalKeys } from "@quorumfs/security";
 import { environmentName } from "@quorumfs/service/settings";
@@ -101,6 +101,7 @@ export function translateMinio(
   const protectsMetrics = metricsAuth !== undefined && metricsAuth !== "public";
   const encryptsByDefault = variables.peek("KMS_AUTO_ENCRYPTION") && variables.takeSwitch("KMS_AUTO_ENCRYPTION");
   const parity = parityOf(variables);
+  const expiry = variables.takeIfValid(variablesOf["abandon-uploads"], isDuration);
   const ours = {
     "data-dir": drives.dataDirectory,
     disks: drives.disks.join(","),
@@ -121,7 +122,7 @@ export function translateMinio(
     "cors-origin": corsOrigins.names.join(","),
     region: variables.takeIfValid(variablesOf.region, isRegion),
     "refuse-existing-buckets": "true",
-    "abandon-uploads": variables.takeIfValid(variablesOf["abandon-uploads"], isDuration),
+    "abandon-uploads": expiry && withMinutesSpelledOut(expiry),
     "minio-metrics": protectsMetrics ? "token" : metricsAuth,
     ...namedKeysOf(variables),
     "kms-auto-encryption": encryptsByDefault ? "true" : undefined,

@@ -23,9 +23,9 @@ async function namesAfter(ms: number): Promise<string[]> {
 story("it keeps the newest, and spares those that are locked or were taken by hand", async () => {
   await bed.start();
   await bed.client.snapshots.create("files", { name: "manual" });
-  await set({ every: "1m", keep: 1, lock: "150s" });
+  await set({ every: "1min", keep: 1, lock: "150s" });
   const [, first] = await namesAfter(5000);
-  await set({ every: "1m", keep: 1 });
+  await set({ every: "1min", keep: 1 });
   const [, , second, ...more] = await namesAfter(minuteMs);
   expect(more).toEqual([]);
   expect(await namesAfter(minuteMs)).toEqual(["manual", first, expect.not.stringContaining(second)]);
@@ -37,7 +37,7 @@ story("it keeps the newest, and spares those that are locked or were taken by ha
 
 story("the next leader takes the next one when it is due", async () => {
   const [leader] = await bed.start({ superNodes: 3 });
-  await set({ every: "1m", keep: 5 });
+  await set({ every: "1min", keep: 5 });
   expect(await namesAfter(5000)).toHaveLength(1);
   leader.kill("killed");
   expect(await namesAfter(30_000)).toHaveLength(1);
@@ -56,9 +56,9 @@ story("the next leader takes one that was asked of a leader whose term ends mean
 
 story("a failure deletes nothing, is reported, and is retried before the next one is due", async () => {
   const [, , ...others] = await bed.start();
-  await set({ every: "1m", keep: 2 });
+  await set({ every: "1min", keep: 2 });
   const before = await namesAfter(minuteMs + 5000);
-  await set({ every: "1m", keep: 1 });
+  await set({ every: "1min", keep: 1 });
   for (const node of others) node.kill("killed");
   expect(await namesAfter(minuteMs)).toEqual([before[0], before[1]]);
   const failing = async () => (await bed.client.status()).failingSchedules;
@@ -70,10 +70,10 @@ story("a failure deletes nothing, is reported, and is retried before the next on
 
 story("a restored SuperNode does not bring back a schedule that kept fewer", async () => {
   const [superNode, ...nodes] = await bed.start();
-  await set({ every: "1m", keep: 1 });
+  await set({ every: "1min", keep: 1 });
   await namesAfter(5000);
   const restore = bed.snapshot(superNode);
-  await set({ every: "1m", keep: 9 });
+  await set({ every: "1min", keep: 9 });
   const kept = await namesAfter(minuteMs);
   await restore();
   await bed.boot(...nodes);

@@ -43,9 +43,9 @@ export const protectionStories = {
     async (a, b, world) => {
       const own = async () => (await b.fs.snapshots.list("box")).filter((one) => one.own).map(({ name }) => name);
       assert((await a.status()).lacksSchedule);
-      await assert.rejects(a.fs.sites.schedule("box", { every: "1m", keep: 2 }), /not a copy/);
-      await b.fs.sites.schedule("box", { every: "1m", keep: 2 });
-      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1m", keep: 1 } });
+      await assert.rejects(a.fs.sites.schedule("box", { every: "1min", keep: 2 }), /not a copy/);
+      await b.fs.sites.schedule("box", { every: "1min", keep: 2 });
+      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1min", keep: 1 } });
       await b.image([b.cluster.superNode])();
       await b.caughtUp();
       assert(!(await a.status()).lacksSchedule);

@@ -134,7 +134,7 @@ export const snapshotStories = {
   "after a forced promotion, the schedule spares the last snapshot that arrived": story(
     { rule: { withSettings: true } },
     async (a, b, world) => {
-      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1m", keep: 1 } });
+      await a.fs.buckets.setSettings("box", { snapshotSchedule: { every: "1min", keep: 1 } });
       await world.sleep(2000);
       await b.equals(a);
       const arrived = await b.snapshotNames();

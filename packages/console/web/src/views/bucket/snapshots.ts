@@ -138,9 +138,6 @@ function scheduleText({ details }: EditedBucket): string {
   return every ? `every ${every}${lock ? `, locked for ${lock}` : ""}, keeping ${keep}` : "no schedule";
 }
 
-/** As on the command line. The cluster takes `1m` for a minute, where a month may be meant. */
-const noBareM = { pattern: String.raw`(?![^h]*\dm(?!s|in)).*`, title: "Write minutes as 15min, and a month as 30d" };
-
 function changeSchedule(bucket: EditedBucket): Promise<void> {
   const stored = bucket.details().settings.snapshotSchedule;
   const before = stored ?? { every: "1d", keep: 7 };
@@ -149,14 +146,9 @@ function changeSchedule(bucket: EditedBucket): Promise<void> {
   const schedule = () => ({ every: every(), keep: Number(keep()), ...(lock() && { lock: lock() }) });
   const fields = () =>
     fieldRow(
-      textField({ label: "Every", value: every, hint: "Like 15min, 6h or 1d", input: { required: true, ...noBareM } }),
+      textField({ label: "Every", value: every, hint: "Like 15min, 6h or 1d", input: { required: true } }),
       countField({ label: "Keep", value: keep, hint: "1 to 200", input: { required: true } }),
-      textField({
-        label: "Lock each for",
-        value: lock,
-        hint: "Cannot be lifted",
-        input: { placeholder: "no lock", ...noBareM },
-      }),
+      textField({ label: "Lock each for", value: lock, hint: "Cannot be lifted", input: { placeholder: "no lock" } }),
     );
   return settingsDialog(bucket, {
     title: "Snapshot schedule",
