@@ -395,7 +395,6 @@ export {
 export {
   isS3Token,
   jsonFieldsOf,
-  keepingS3Tags,
   parseS3Tags,
   s3AclAttribute,
   s3ClassAttribute,

@@ -114,6 +114,7 @@ export {
   reservedPrefix,
 } from "./s3/content-facts.js";
 export { contentTypeOfName } from "./s3/content-type.js";
+export { copiedAttribute, followSource } from "./s3/copied-access.js";
 export { headerName, metaPrefix, parseObjectHeaders, standardHeaderSet, unfitForHeader } from "./s3/object-headers.js";
 export { type RunningChecksum, runningChecksum } from "./s3/running-checksum.js";
 export { storedTagsOf } from "./s3/stored-tags.js";

@@ -12,7 +12,7 @@ import { copyLossOptions, judgementOf } from "../transfer/judgement.js";
 
 const details = `SRC and DST are each BUCKET or BUCKET/PREFIX, or one of them is a local directory that starts with ./, ../ or /.
 Files are compared by size and SHA-256, never by time; between buckets, also by metadata, tags, ACL and encryption.
-A file with the same content never loses a tag or gets a wider ACL. Identical ones are skipped.
+Identical ones are skipped. Tags and a narrower ACL that were set in DST stay until the content changes.
 Files that only DST has are kept, unless --delete is given. Deletions come last, and
 only if nothing failed before. A file in DST that somebody else changes in the meantime is left alone and reported.
 After an interruption, run the same command again to continue.`;

@@ -4,7 +4,7 @@
  * condition, and only if nothing failed before.
  */
 import { type CopyJudgement, type CopyPart, ignore, parseFileName, QuorumError, s3AclAttribute } from "@quorumfs/core";
-import { isInTheWay, NameGuard } from "@quorumfs/platform";
+import { copiedAttribute, followSource, isInTheWay, NameGuard } from "@quorumfs/platform";
 import { isDirectory } from "../adapters/find-local.js";
 import { LinkGuard } from "../adapters/link-guard.js";
 import { removeLocal } from "../adapters/remove-local.js";
@@ -202,6 +202,11 @@ async function syncFile(context: Context, options: GuardedMirror, pair: Differen
     const sourceMetadata = metadataIn(source);
     const isStale = preserve && metadataDiffers(sourceMetadata, metadataIn(target));
     const isUpdated = isStale && (isDryRun || (await updateMetadata(context, target, sourceMetadata)));
+    // So that a copy which `cp` or another tool has made follows its source too.
+    if (source.kind === "remote" && target.kind === "remote" && renewal && !isDryRun && !isUpdated) {
+      const isCurrent = !differingParts(renewal.wanted, target).some((part) => part === "tags" || part === "acl");
+      if (isCurrent) await noteCopied(context, target, renewal.wanted.attributes);
+    }
     await onAction({ action: isUpdated ? "update" : "skip", ...action });
   }
   if (renewal?.losses.map((loss) => judgement.lose(loss)).some((verdict) => verdict !== "allowed")) throw notWhole();
@@ -215,6 +220,20 @@ function hasAllParts(judgement: CopyJudgement, source: TreeFile, target: TreeFil
     if (part === "acl" && target.kind === "remote" && s3AclAttribute in target.attributes) return false;
     return isAllowed(part);
   });
+}
+
+/** Gives a copy the note that `wanted` has. Without it, which some keys may not write, all its tags count as its own. */
+async function noteCopied(
+  context: Context,
+  { name, version, attributes }: Pick<RemoteTreeFile, "name" | "version" | "attributes">,
+  { [copiedAttribute]: note }: RemoteTreeFile["attributes"],
+): Promise<void> {
+  if (note === undefined || note === attributes[copiedAttribute]) return;
+  const cluster = await context.cluster();
+  const options = { ...operationOptions(context), ifVersion: version, inPlace: true };
+  await cluster
+    .setAttributes(name, { ...attributes, [copiedAttribute]: note }, options)
+    .catch(ignore("permission_denied", "precondition_failed", "invalid_argument"));
 }
 
 function metadataIn(file: TreeFile): FileMetadata {
@@ -273,13 +292,14 @@ async function copy(context: Context, job: Copy): Promise<void> {
     (await (await context.cluster()).stat(source.name, operationOptions(context))).file.version !== source.version
   )
     throw new QuorumError({ code: "precondition_failed", message: `${source.name} has changed since it was listed` });
-  await copyRemote(context, {
+  const { file } = await copyRemote(context, {
     from: source.name,
     to,
     meter,
     options: { ...ifUnchanged(target), ...(attributes && { attributes }) },
     judgement,
   });
+  if (!attributes) await noteCopied(context, file, followSource(source.name, { source: file.attributes }).attributes);
 }
 
 async function send(

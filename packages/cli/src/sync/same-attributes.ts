@@ -3,13 +3,13 @@ import { isDeepStrictEqual } from "node:util";
 import {
   type CopyLoss,
   hasEnvelope,
-  keepingS3Tags,
   parseS3Tags,
   s3AclAttribute,
   s3EncryptionAttribute,
   s3RedirectAttribute,
   s3TagsAttribute,
 } from "@quorumfs/core";
+import { followSource } from "@quorumfs/platform";
 import { metadataOf } from "../transfer/file-metadata.js";
 import type { RemoteTreeFile, TreeFile } from "./tree.js";
 
@@ -33,23 +33,18 @@ export function cannotCompare(source: TreeFile, target: TreeFile): boolean {
   return source.kind === "remote" && target.kind === "remote" && (hidesSome(source) || hidesSome(target));
 }
 
-/** From the narrowest to the widest. */
-const acls = [undefined, "authenticated-read", "public-read", "public-read-write"];
-
 /** Whether a new copy could take a tag from the target, or open it to more callers. */
 export function mayExpose(source: TreeFile, target: TreeFile): boolean {
   if (target.kind === "local") return false;
   if (source.kind === "local") return s3TagsAttribute in target.attributes || hidesSome(target);
-  const ofSource = tagsOf(source);
-  const hasOwnTags = [...tagsOf(target)].some(([key, value]) => ofSource.get(key) !== value);
-  return hasOwnTags || cannotCompare(source, target) || isWider(source, target);
+  const parts = differingParts(source, withinTarget(source, target).wanted);
+  return cannotCompare(source, target) || parts.length > 0;
 }
 
 /**
- * What a target that has the content of its source may become. It keeps its tags, and its ACL if that is narrower, since
- * its owner may have withdrawn it that way.
+ * What a target that has the content of its source may become.
  *
- * @returns `wanted`: the source with those; `losses`: where that is not known to be all that the source has
+ * @returns `wanted`: the source, with what the target's owner has changed; `losses`: where that is not known to be all that the source has
  */
 export function withinTarget(
   source: RemoteTreeFile,
@@ -64,18 +59,9 @@ export function withinTarget(
     for (const part of differingParts(source, target)) lose(part, `it keeps its ${part}; ${rights}`);
     return { wanted: target, losses };
   }
-  const { [s3TagsAttribute]: ofSource = "", [s3AclAttribute]: _, ...attributes } = source.attributes;
-  const { tags, conflicts } = keepingS3Tags({ source: ofSource, copy: target.attributes[s3TagsAttribute] ?? "" });
-  if (conflicts) lose("tags", "it keeps its own value of a tag, which may hide it; `quorumfs cp` replaces it");
-  if (isWider(source, target))
-    lose("acl", "it keeps its ACL, which is narrower than the source's; `quorumfs cp` replaces it");
-  const acl = (isWider(source, target) ? target : source).attributes[s3AclAttribute];
-  const kept = { ...(tags && { [s3TagsAttribute]: tags }), ...(acl && { [s3AclAttribute]: acl }) };
-  return { wanted: { ...source, attributes: { ...attributes, ...kept } }, losses };
-}
-
-function isWider(file: RemoteTreeFile, other: RemoteTreeFile): boolean {
-  return acls.indexOf(file.attributes[s3AclAttribute]) > acls.indexOf(other.attributes[s3AclAttribute]);
+  const { attributes, withheld } = followSource(source.name, { source: source.attributes, copy: target.attributes });
+  for (const part of withheld) lose(part, `it keeps its own ${part}, which may hide it; \`quorumfs cp\` replaces it`);
+  return { wanted: { ...source, attributes }, losses };
 }
 
 function hidesSome(file: RemoteTreeFile): boolean {
@@ -89,6 +75,7 @@ function plainMetadataOf({ attributes }: RemoteTreeFile): Map<string, string> {
     Object.entries(attributes).filter(([name]) => !name.startsWith("s3:") || name === s3RedirectAttribute),
   );
   metadata.delete("quorumfs-source");
+  metadata.delete("quorumfs-copied");
   if (mode !== undefined) metadata.delete("mode");
   if (modifiedMs !== undefined) metadata.delete("mtime");
   return metadata;

@@ -84,6 +84,12 @@ async function tagsIn(place: string) {
   return Object.fromEntries(files.map(({ path, attributes }) => [path.split("/")[1], attributes["s3:tags"] ?? ""]));
 }
 
+/** Sets some attributes, as S3's requests for tags and ACLs do. An empty value removes one. */
+async function change(name: string, some) {
+  const all = Object.entries({ ...(await cluster.admin.stat(name)).file.attributes, ...some });
+  await cluster.admin.setAttributes(name, Object.fromEntries(all.filter(([, value]) => value)), { inPlace: true });
+}
+
 const whole = { open: "", secret: tagged["s3:tags"] };
 const listed = (text: string) => ({ code: 9, err: expect.stringContaining(text) });
 const copies = {
@@ -107,38 +113,79 @@ test.each(Object.keys(copies))("%s carries tags, or leaves the file out until th
   expect(await tagsIn(to)).toEqual(whole);
 });
 
-test.each(["sync", "mc mirror"])("%s never takes a tag from a copy whose content is current", async (name) => {
-  const copy = (user = "full", flags = "") => copies[name](user, flags);
-  const set = (path, attributes) => cluster.admin.setAttributes(path, attributes);
-  await copy();
-  await set(`${to}/open`, { "s3:tags": "withdrawn=yes" });
-  expect(await copy()).toMatchObject({ code: 0, err: "" });
-  // New metadata and tags arrive beside it, but not by a key that cannot see it or set it again.
-  await set(`${from}/open`, { owner: "zoe", "s3:tags": "team=a" });
-  for (const user of ["blind", "looker"].slice(0, name === "sync" ? 1 : 2)) {
-    expect((await copy(user, " --allow-exposure")).code).not.toBe(0);
-    expect(await tagsIn(to)).toMatchObject({ open: "withdrawn=yes" });
+test.each(["sync", "mc mirror"])(
+  "%s follows the tags of the source, except those that the target has changed",
+  async (name) => {
+    const copy = (user = "full", flags = "") => copies[name](user, flags);
+    const tagsAfterCopy = async (outcome = { code: 0, err: "" }, flags = "") => {
+      expect(await copy("full", flags)).toMatchObject(outcome);
+      return (await tagsIn(to)).open;
+    };
+    await copy();
+    for (const tags of ["level=open&public=yes", "level=secret&public=yes", "level=secret", ""]) {
+      await change(`${from}/open`, { "s3:tags": tags });
+      expect(await tagsAfterCopy()).toBe(tags);
+    }
+    await change(`${to}/open`, { "s3:tags": "withdrawn=yes" });
+    expect(await tagsAfterCopy()).toBe("withdrawn=yes");
+    // New metadata and tags arrive beside it, but not by a key that cannot see it or set it again.
+    await change(`${from}/open`, { owner: "zoe", "s3:tags": "team=a" });
+    for (const user of ["blind", "looker"].slice(0, name === "sync" ? 1 : 2)) {
+      expect((await copy(user, " --allow-exposure")).code).not.toBe(0);
+      expect(await tagsIn(to)).toMatchObject({ open: "withdrawn=yes" });
+    }
+    expect(await tagsAfterCopy()).toBe("team=a&withdrawn=yes");
+    await change(`${from}/open`, { "s3:tags": "team=b" });
+    expect(await tagsAfterCopy()).toBe("team=b&withdrawn=yes");
+    // The owner changes a value, or removes a tag that an Allow may test.
+    for (const [index, tags] of ["team=c", ""].entries()) {
+      await change(`${to}/open`, { "s3:tags": tags });
+      await change(`${from}/open`, { owner: `owner ${index}` });
+      expect(await tagsAfterCopy(listed("keeps its own tags"))).toBe(tags);
+      expect(await tagsAfterCopy({ code: 0 }, " --allow-loss tags")).toBe(tags);
+    }
+    await cluster.admin.put(`${from}/open`, "new content", { attributes: tagged });
+    expect(await tagsAfterCopy()).toBe(whole.secret);
+  },
+);
+
+test("sync follows the ACL of the source, unless the target's owner has narrowed it", async () => {
+  const sync = async (flags = "") => [
+    await copies.sync("full", flags),
+    (await cluster.admin.stat(`${to}/open`)).file.attributes["s3:acl"] ?? "",
+  ];
+  await cluster.admin.put(`${to}/open`, "x", { attributes: { "s3:acl": "public-read" } });
+  expect(await sync()).toMatchObject([{ code: 0 }, ""]);
+  await change(`${from}/open`, { "s3:acl": "public-read" });
+  expect(await sync()).toMatchObject([listed("--allow-loss acl"), ""]);
+  await run("full", `cp ${from}/open ${to}/open`);
+  for (const acl of ["public-read", "", "public-read"]) {
+    await change(`${from}/open`, { "s3:acl": acl });
+    expect(await sync()).toMatchObject([{ code: 0, err: "" }, acl]);
   }
-  expect(await copy()).toMatchObject({ code: 0, err: "" });
-  const both = "team=a&withdrawn=yes";
-  expect((await cluster.admin.stat(`${to}/open`)).file.attributes).toMatchObject({ owner: "zoe", "s3:tags": both });
-  await set(`${from}/open`, { owner: "zoe", "s3:tags": "withdrawn=no" });
-  expect(await copy()).toMatchObject(listed("keeps its own value of a tag"));
-  expect(await copy("full", " --allow-loss tags")).toMatchObject({ code: 0 });
-  expect(await tagsIn(to)).toMatchObject({ open: both });
-  await cluster.admin.put(`${from}/open`, "new content");
-  expect(await copy()).toMatchObject({ code: 0, err: "" });
-  expect(await tagsIn(to)).toMatchObject({ open: "" });
+  await change(`${to}/open`, { "s3:acl": "" });
+  expect(await sync()).toMatchObject([listed("--allow-loss acl"), ""]);
+  expect(await sync(" --allow-loss acl")).toMatchObject([{ code: 0 }, ""]);
 });
 
-test("sync narrows the ACL of a copy whose content is current, and never widens it", async () => {
-  const sync = (flags = "") => copies.sync("full", flags);
-  const aclOfCopy = async () => (await cluster.admin.stat(`${to}/open`)).file.attributes["s3:acl"];
-  await cluster.admin.put(`${to}/open`, "x", { attributes: { "s3:acl": "public-read" } });
-  expect([await sync(), await aclOfCopy()]).toMatchObject([{ code: 0 }, undefined]);
-  await cluster.admin.setAttributes(`${from}/open`, { owner: "zoe", "s3:acl": "public-read" });
-  expect([await sync(), await aclOfCopy()]).toMatchObject([listed("--allow-loss acl"), undefined]);
-  expect([await sync(" --allow-loss acl"), await aclOfCopy()]).toMatchObject([{ code: 0 }, undefined]);
+test("mc mirror needs no flag for a key that may only write and list at the target", async () => {
+  await cluster.admin.delete(`${from}/secret`);
+  await using unreadable = await startProxy(gateway.url, {
+    refuse: ({ method, url }) => (["GET", "HEAD"].includes(method) && url.endsWith("/open") ? 403 : undefined),
+  });
+  const mirror = () => mc("full", `mirror s/${from} t/${to}`, unreadable.url);
+  for (const _ of [1, 2]) expect(await mirror()).toEqual({ code: 0, err: "" });
+  await change(`${from}/open`, tagged);
+  expect(await mirror()).toMatchObject(listed("--allow-exposure"));
+});
+
+test("mc leaves the old object in a store that ignores encryption", async () => {
+  await mc("full", `cp s/${from}/open s/${from}/sealed --attr x-amz-server-side-encryption=aws:kms`);
+  await cluster.admin.put(`${to}/sealed`, "old");
+  await using ignoring = await startProxy(gateway.url, { omit: "x-amz-server-side-encryption" });
+  expect(await mc("full", `cp s/${from}/sealed t/${to}/`, ignoring.url)).toMatchObject(listed("--allow-plaintext"));
+  expect(await tagsIn(to)).toEqual({ sealed: "" });
+  expect((await cluster.admin.stat(`${to}/sealed`)).file.size).toBe(3);
 });
 
 test("prune counts the backups whose loss was accepted, and says that it keeps the others", async () => {

@@ -7,10 +7,11 @@ import {
   numberOfVersionId,
   QuorumError,
   reservedIdsMax,
+  s3AclAttribute,
   s3EncryptionAttribute,
   s3TagsAttribute,
 } from "@quorumfs/core";
-import { bytesOf, factsOf, iteratedSource } from "@quorumfs/platform";
+import { bytesOf, copiedAttribute, factsOf, followSource, iteratedSource } from "@quorumfs/platform";
 import { type Expected, expectedOf } from "../history/cluster-versions.js";
 import { alignKey } from "../history/walk.js";
 import { isOutage } from "../replicate/retries.js";
@@ -140,9 +141,18 @@ async function changesOf(pass: CopyPass, version: SourceVersion, copy: Copy) {
   if (isMarker || (looksSame && storageClass === copy.storageClass)) return undefined;
   const description = await withObject(pass.source, version, "HEAD", async (found) => found);
   await reportLosses(pass, version, { description, copy });
-  const { attributes, lock } = wantedFor(copy, description);
-  const hasSameAttributes = isDeepStrictEqual({ ...attributes }, describedAttributes(copy));
-  if (!hasSameAttributes) return { lock, attributes };
+  const { attributes: source, lock } = wantedFor(copy, description);
+  const followed = followSource(version.key, { source, copy: copy.attributes }).attributes;
+  const { [copiedAttribute]: _, ...attributes } = followed;
+  const names = { tags: s3TagsAttribute, acl: s3AclAttribute };
+  const own = (["tags", "acl"] as const).filter((part) => attributes[names[part]] !== source[names[part]]);
+  await pass.lose(
+    version,
+    own.map((part) => ({ part, message: `it keeps the ${part} that it has got in this cluster` })),
+  );
+  // Tags that the source has refused to show were taken from the copy, and must not be noted as the source's.
+  if (!isDeepStrictEqual(attributes, describedAttributes(copy)))
+    return { lock, attributes: description.refused.has("tags") ? attributes : followed };
   return isSameLock(lock, copy.lock) ? undefined : { lock };
 }
 

@@ -20,6 +20,8 @@ import {
 } from "@quorumfs/core";
 import {
   attributeOfFacts,
+  copiedAttribute,
+  followSource,
   type ContentFacts,
   factsOf,
   openChecksums,
@@ -125,7 +127,7 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
       origin: this.#originOf(addition),
       attributes: ({ etag }) => ({
         [markAttribute]: this.#markOf(version),
-        ...attributes,
+        ...followSource(version.key, { source: attributes }).attributes,
         ...attributesOfContent(etag),
       }),
     });
@@ -136,12 +138,12 @@ export class TargetBucket extends ClusterVersions<TargetOptions> {
     return this.putMarker(addition.version, { ...addition.expected, origin: this.#originOf(addition) });
   }
 
-  /** Replaces what {@link describedAttributes} returns. */
+  /** Replaces what {@link describedAttributes} returns, and the note of what was copied if one is given. */
   async setAttributes(copy: Copy, attributes: Readonly<Record<string, string>>): Promise<void> {
     const { cluster, call } = this.options;
     const kept = Object.entries(copy.attributes).filter(([name]) => isBookkeeping(name));
     const options = { ...call, ...this.only(copy), inPlace: true };
-    await cluster.setAttributes(this.nameOf(copy), { ...attributes, ...Object.fromEntries(kept) }, options);
+    await cluster.setAttributes(this.nameOf(copy), { ...Object.fromEntries(kept), ...attributes }, options);
   }
 
   #originOf({ version, keepsId, reservedIds }: Addition) {
@@ -170,5 +172,5 @@ export function describedAttributes({ attributes }: Copy): Record<string, string
 }
 
 function isBookkeeping(name: string): boolean {
-  return [markAttribute, s3FactsAttribute, s3EnvelopeAttribute, s3SealedAttribute].includes(name);
+  return [markAttribute, copiedAttribute, s3FactsAttribute, s3EnvelopeAttribute, s3SealedAttribute].includes(name);
 }

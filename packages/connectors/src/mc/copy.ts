@@ -81,14 +81,14 @@ export const copyCommands: readonly McCommand[] = [
         const existing = extras.get(target.nameOf(entry.path));
         extras.delete(target.nameOf(entry.path));
         const job = { source, target, entry, to: entry.path };
-        let keptTags: string | undefined;
+        let mirrored: Copy["mirrored"] = {};
         // Times prove nothing: listings have whole seconds, and a newer file of the same size may be another one.
         if (existing?.size === entry.size && (await hasSameContent(existing, job))) {
           const objects = objectCopyOf(job, mc);
-          keptTags = objects && (await tagsIfOutdated(objects, mc));
-          if (keptTags === undefined) return;
+          mirrored = objects && (await tagsIfOutdated(objects, mc));
+          if (mirrored === undefined) return;
         }
-        if (!existing || mc.has("overwrite")) return copy({ ...job, keptTags }, mc);
+        if (!existing || mc.has("overwrite")) return copy({ ...job, mirrored }, mc);
         const subject = `\`${target.nameOf(entry.path)}\``;
         const message = "it is kept, but differs from its source, or may; --overwrite replaces it";
         mc.judgement.lose({ part: "content", subject, message });
@@ -130,7 +130,7 @@ async function* entriesFor(target: Place, source: Place, mc: Invocation): AsyncG
   }
 }
 
-interface Copy extends Pick<ObjectCopy, "keptTags"> {
+interface Copy extends Pick<ObjectCopy, "mirrored"> {
   readonly source: Place;
   readonly target: Place;
   readonly entry: Entry;
@@ -139,13 +139,13 @@ interface Copy extends Pick<ObjectCopy, "keptTags"> {
 }
 
 /** @returns undefined if one side is local */
-function objectCopyOf({ source, target, entry, to, keptTags }: Copy, mc: Invocation): ObjectCopy | undefined {
+function objectCopyOf({ source, target, entry, to, mirrored }: Copy, mc: Invocation): ObjectCopy | undefined {
   if (!source.objectAt || !target.objectAt) return undefined;
   return {
     from: source.objectAt(entry.path),
     to: target.objectAt(to),
     size: entry.size,
-    keptTags,
+    mirrored,
     headersOf: (ofSource) => headersOf(source.nameOf(entry.path), mc, ofSource),
   };
 }

@@ -3,8 +3,16 @@
  * encryption. As with S3's CopyObject, the copy gets the ACL and the locks of its new place.
  */
 import { isDeepStrictEqual } from "node:util";
-import { assert, type ByteSource, type CopyPart, keepingS3Tags, type LossVerdict, QuorumError } from "@quorumfs/core";
-import { decodeWords, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
+import {
+  assert,
+  type ByteSource,
+  type CopyPart,
+  type LossVerdict,
+  parseS3Tags,
+  QuorumError,
+  s3TagsAttribute,
+} from "@quorumfs/core";
+import { copiedAttribute, decodeWords, followSource, metaPrefix, standardHeaderSet } from "@quorumfs/platform";
 import { sourceOfBody } from "../s3/content.js";
 import type { S3Headers } from "../s3/s3-client.js";
 import { S3Refusal } from "../s3/s3-refusal.js";
@@ -17,6 +25,8 @@ const encryptionHeader = "x-amz-server-side-encryption";
 const keyHeader = `${encryptionHeader}-aws-kms-key-id`;
 const tagCountHeader = "x-amz-tagging-count";
 const redirectHeader = "x-amz-website-redirect-location";
+/** See `copiedAttribute`. */
+const noteHeader = `${metaPrefix}quorumfs-copied`;
 
 export interface RemoteObject {
   readonly remote: Remote;
@@ -29,9 +39,12 @@ export interface ObjectCopy {
   readonly size: number;
   /** The headers of the copy, given the metadata of its source. */
   readonly headersOf: (ofSource: S3Headers) => S3Headers;
-  /** Set if the target has this content already: its tags, which stay. */
-  readonly keptTags?: string | undefined;
+  /** Set by `mirror`: the tags that the target has with this content, if any, and their note. */
+  readonly mirrored?: Tagging | undefined;
 }
+
+/** Has `s3TagsAttribute` and `copiedAttribute`. */
+type Tagging = Readonly<Record<string, string | undefined>>;
 
 /** The tags, for the sake of a Deny, and the encryption. */
 type Protection = Extract<CopyPart, "denials" | "encryption">;
@@ -46,13 +59,15 @@ const refusalTexts: Readonly<Record<Protection, string>> = {
   encryption: "it is encrypted, and the target refuses to encrypt it",
 };
 
+const ignoredText = "it is encrypted, and the target does not encrypt it";
+
 /** @returns false if the object was left out */
 export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Promise<boolean> {
-  const { from, to, size, keptTags } = job;
+  const { from, to, size, mirrored } = job;
   const subject = `\`${from.remote.nameOf(from.key)}\``;
   const lose = (part: CopyPart, message: string): LossVerdict => judgement.lose({ part, subject, message });
   const isAllowed = (part: Protection): boolean =>
-    judgement.verdictOn(part) === "allowed" && !(part === "denials" && keptTags);
+    judgement.verdictOn(part) === "allowed" && !(part === "denials" && mirrored?.[s3TagsAttribute]);
   let present: readonly Protection[] = [];
   let refusal: QuorumError | undefined;
   for (const without of attempts) {
@@ -63,9 +78,11 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
       const ofSource = await tagsOf(from, headers[tagCountHeader]);
       const unread = "a Deny may test its tags; this key needs s3:GetObjectTagging";
       if (ofSource === undefined && lose("denials", unread) === "left out") return false;
-      const tags = keptTags ? keepingS3Tags({ source: ofSource ?? "", copy: keptTags }).tags : ofSource;
+      const { [s3TagsAttribute]: tags, [copiedAttribute]: note } = mirrored
+        ? follow(from, ofSource, mirrored).attributes
+        : { [s3TagsAttribute]: ofSource };
       const protections: Record<Protection, S3Headers> = {
-        denials: tags ? { [taggingHeader]: tags } : {},
+        denials: { ...(tags && { [taggingHeader]: tags }), ...(note && { [noteHeader]: note }) },
         encryption: await encryptionFor(job, headers),
       };
       present = (["denials", "encryption"] as const).filter((part) => Object.keys(protections[part]).length > 0);
@@ -73,10 +90,13 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
         .filter((part) => !without.includes(part))
         .flatMap((part) => Object.entries(protections[part]));
       const all = job.headersOf({ ...metadataOf(headers), ...Object.fromEntries(kept) });
+      const kind = isAllowed("encryption") ? undefined : all[encryptionHeader];
+      if (kind && (await wouldReplaceByPlaintext(to, kind)) && lose("encryption", ignoredText) === "left out")
+        return false;
       refusal = await uploadOrRefusal(to, { content: sourceOfBody(body), headers: all, size });
       if (refusal) continue;
       for (const part of without) lose(part, refusalTexts[part]);
-      return await checkCopy(job, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
+      return await checkCopy(to, { tags: all[taggingHeader], encryption: all[encryptionHeader] }, lose);
     } finally {
       discard();
     }
@@ -90,31 +110,40 @@ export async function copyObject(job: ObjectCopy, { judgement }: Invocation): Pr
   return false;
 }
 
+/** @param tags undefined if the key may not read them; those of the copy then stay as they are */
+function follow({ remote, key }: RemoteObject, tags: string | undefined, copy: Tagging) {
+  if (tags === undefined) return { attributes: copy, withheld: [] };
+  return followSource(`${remote.bucket}/${key}`, { source: { [s3TagsAttribute]: tags }, copy });
+}
+
 /**
- * Compares an object with a copy that has its content. Lists what the copy may lack, and cannot get without a tag's loss.
+ * Compares an object with a copy that has its content, and lists what the copy may lack and cannot get.
  *
  * @returns the tags of the copy if it is to be written again, for the metadata, tags or encryption of its source
  */
 export async function tagsIfOutdated(
   { from, to, headersOf }: ObjectCopy,
   { judgement }: Invocation,
-): Promise<string | undefined> {
+): Promise<Tagging | undefined> {
   const [source, copy] = await Promise.all([describe(from), describe(to)]);
   const subject = `\`${to.remote.nameOf(to.key)}\``;
   const lose = (part: CopyPart, message: string) => void judgement.lose({ part, subject, message, isWritten: true });
   const matters = (part: CopyPart): boolean => judgement.verdictOn(part) !== "allowed";
-  // A key that may only write and list sees nothing of the copy.
-  if (!source || !copy)
-    return lose("metadata", "it is kept, but only its content was compared; this key needs s3:GetObject");
-  if (source.tags === undefined || (copy.tags === undefined && source.tags !== ""))
-    lose("denials", "its tags were not compared; this key needs s3:GetObjectTagging");
-  const { adds, conflicts } = keepingS3Tags({ source: source.tags ?? "", copy: copy.tags ?? "" });
-  if (conflicts) lose("tags", "it keeps its own value of a tag, which may hide it; `mc cp` replaces it");
+  if (source?.tags === undefined || (copy?.tags === undefined && source.tags !== ""))
+    lose("denials", "its tags were not compared; this key needs s3:GetObject and s3:GetObjectTagging");
+  if (source?.isEncrypted && !copy) lose("encryption", "its encryption was not compared; this key needs s3:GetObject");
+  // A key that may only write and list sees nothing of the copy but its ETag.
+  if (!source || !copy) return undefined;
+  const present = { [s3TagsAttribute]: copy.tags, [copiedAttribute]: copy.note };
+  const { attributes, withheld } = follow(from, copy.tags === undefined ? undefined : source.tags, present);
+  if (withheld.length > 0)
+    lose("tags", "it keeps its own tags, which the store may have dropped, or its owner changed to hide it");
   const isSame = isDeepStrictEqual(decoded(headersOf(source.metadata)), decoded(copy.metadata));
   const lacks = { encryption: source.isEncrypted && !copy.isEncrypted, metadata: !isSame };
   const parts = (["encryption", "metadata"] as const).filter((part) => lacks[part] && matters(part));
-  if (copy.tags !== undefined)
-    return parts.length > 0 || (adds && (matters("denials") || matters("tags"))) ? copy.tags : undefined;
+  const [wanted, had] = [attributes, present].map((one) => new Map(parseS3Tags(one[s3TagsAttribute] ?? "")));
+  const needsTags = !isDeepStrictEqual(wanted, had) && (matters("denials") || matters("tags"));
+  if (copy.tags !== undefined) return parts.length > 0 || needsTags ? present : undefined;
   for (const part of parts)
     lose(part, `it keeps its ${part}, since a new copy would lose tags that this key may not read`);
   return undefined;
@@ -126,7 +155,7 @@ async function describe(object: RemoteObject) {
   const { headers, discard } = head;
   discard();
   const tags = await tagsOf(object, headers[tagCountHeader]);
-  return { metadata: metadataOf(headers), isEncrypted: encryptionHeader in headers, tags };
+  return { metadata: metadataOf(headers), isEncrypted: encryptionHeader in headers, tags, note: headers[noteHeader] };
 }
 
 /** Stores return text beyond ASCII either as it is or as RFC 2047. */
@@ -136,6 +165,7 @@ function decoded(headers: S3Headers): Map<string, string> {
 }
 
 function isMetadata(name: string): boolean {
+  if (name === noteHeader) return false;
   return standardHeaderSet.has(name) || name.startsWith(metaPrefix) || name === redirectHeader;
 }
 
@@ -176,22 +206,21 @@ async function uploadOrRefusal(
   }
 }
 
-/** Some stores accept these headers and ignore them. @returns false if the copy is left out after all */
+/** {@link checkCopy} would delete the new object, and the old one would be gone too. So the store is tried first. */
+async function wouldReplaceByPlaintext({ remote, key }: RemoteObject, kind: string): Promise<boolean> {
+  const isPlain = (await unlessDenied(remote.objects.head(key)))?.header(encryptionHeader) === "";
+  return isPlain && !(await remote.probeBeside(key).keepsHeader(encryptionHeader, kind));
+}
+
+/** Some stores accept these headers and ignore them. @returns false if the copy had to be removed again */
 async function checkCopy(
-  {
-    to: {
-      remote: { objects },
-      key,
-    },
-    keptTags,
-  }: ObjectCopy,
+  { remote: { objects }, key }: RemoteObject,
   sent: Readonly<Record<"tags" | "encryption", string | undefined>>,
   lose: (part: CopyPart, message: string) => LossVerdict,
 ): Promise<boolean> {
   const isPlain = sent.encryption && (await unlessDenied(objects.head(key)))?.header(encryptionHeader) === "";
-  if (isPlain && lose("encryption", "it is encrypted, and the target does not encrypt it") === "left out") {
-    // An object that was there before is no worse than it was.
-    if (keptTags === undefined) await objects.delete(key);
+  if (isPlain && lose("encryption", ignoredText) === "left out") {
+    await objects.delete(key);
     return false;
   }
   if (sent.tags && ["untagged", "lacking"].includes(await checkTags(objects, key, sent.tags)))

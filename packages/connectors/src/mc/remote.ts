@@ -1,7 +1,8 @@
 /** `ALIAS/BUCKET/KEY`, and the requests that the commands send there. */
 import { type ByteSource, invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
-import { readSmallStream, systemClock } from "@quorumfs/platform";
+import { readSmallStream, systemClock, systemRandom } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
+import { S3Probe } from "../replicate/s3-probe.js";
 import {
   childrenOf,
   S3Connection,
@@ -37,6 +38,7 @@ export class Remote {
   readonly objects: S3Client;
   readonly connection: S3Connection;
   readonly #options: S3ConnectionOptions;
+  #probe: S3Probe | undefined;
   #isLikeMinio: Promise<boolean> | undefined;
   #hasDefaultEncryption: Promise<boolean> | undefined;
 
@@ -118,6 +120,11 @@ export class Remote {
       () => true,
       () => false,
     ));
+  }
+
+  /** Its scratch objects go into the folder of the first key, where the access key may write. */
+  probeBeside(key: string): S3Probe {
+    return (this.#probe ??= new S3Probe(this.objects, key.slice(0, key.lastIndexOf("/") + 1), systemRandom()));
   }
 
   /** False also if the key may not ask. */

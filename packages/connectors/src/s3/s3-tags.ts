@@ -1,4 +1,4 @@
-import { keepingS3Tags, QuorumError } from "@quorumfs/core";
+import { parseS3Tags, QuorumError } from "@quorumfs/core";
 import type { S3Client } from "./s3-client.js";
 
 export const taggingHeader = "x-amz-tagging";
@@ -16,8 +16,9 @@ export async function checkTags(
   try {
     const present = await s3.tags(key);
     if (present === undefined) return "lacking";
-    const { adds, conflicts } = keepingS3Tags({ source: tags, copy: present });
-    return !adds && !conflicts ? "kept" : present === "" ? "untagged" : "lacking";
+    const values = new Map(parseS3Tags(present));
+    if (parseS3Tags(tags).every(([name, value]) => values.get(name) === value)) return "kept";
+    return present === "" ? "untagged" : "lacking";
   } catch (thrown) {
     const { code, retryable } = QuorumError.from(thrown);
     if (retryable) throw thrown;

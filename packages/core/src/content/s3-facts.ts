@@ -70,28 +70,6 @@ export function parseS3Tags(text: string): (readonly [key: string, value: string
     });
 }
 
-/**
- * The tags of a copy whose content is already that of its source. It gains tags, and never loses one: nothing tells a
- * tag that the source has dropped from one that the copy's owner has set, perhaps to hide it.
- *
- * @returns `adds` if the copy lacks some of `tags`; `conflicts` if it keeps another value than the source has
- */
-export function keepingS3Tags(sides: { readonly source: string; readonly copy: string }): {
-  readonly tags: string;
-  readonly adds: boolean;
-  readonly conflicts: boolean;
-} {
-  const [source, copy] = [parseS3Tags(sides.source), new Map(parseS3Tags(sides.copy))];
-  const all = new Map([...source, ...copy]);
-  const conflicts = source.some(([key, value]) => all.get(key) !== value);
-  const hasOwn = conflicts || all.size > source.length;
-  return {
-    tags: hasOwn ? [...all].map((tag) => tag.map(encodeURIComponent).join("=")).join("&") : sides.source,
-    adds: all.size > copy.size,
-    conflicts,
-  };
-}
-
 /** The escapes of one character of two, three or four bytes, or else a single escape. */
 const escapedCharacter =
   /%[cd][\da-f]%[89ab][\da-f]|%e[\da-f](%[89ab][\da-f]){2}|%f[0-4](%[89ab][\da-f]){3}|%[\da-f]{2}/gi;

@@ -137,8 +137,6 @@ export const commands: Record<string, Command> = {
     keepsName: true,
     checksDenials: true,
     needsOperator: true,
-    // It follows the tags of the source until the move is over.
-    replaces: always,
     // Only MinIO gives out its users.
     asked: ({ stores: [from] }) => [...bucket, ...(from === "minio" ? ["rights of reader"] : [])],
     copy: ({ from, to }) => [

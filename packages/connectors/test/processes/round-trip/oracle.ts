@@ -50,8 +50,8 @@ async function versionOf({ s3, isBasic, hasTags = !isBasic }: Place["store"], ob
   const head = await s3.headObject(object).catch(() => ({}));
   const { TagSet = [] } = (hasTags && (await s3.getObjectTagging(object).catch(noneIf(403)))) || {};
   const { CacheControl, ContentDisposition, ContentLanguage, ContentType } = head;
-  // `replicate` may add this.
-  const { "quorumfs-source": _, ...Metadata } = head.Metadata ?? {};
+  // `replicate` and `mc mirror` may add these.
+  const { "quorumfs-source": _, "quorumfs-copied": __, ...Metadata } = head.Metadata ?? {};
   const locks = [
     head.ObjectLockMode,
     head.ObjectLockRetainUntilDate?.getTime(),

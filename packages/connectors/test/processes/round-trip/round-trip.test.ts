@@ -104,6 +104,7 @@ describeWith("minio", ...basicStores)("a copy that reports success is whole, and
   test.each([
     ["sync", "plain", []],
     ["mc mirror", "minio", ["--overwrite"]],
+    ["import", "named keys", commands.import.flags],
     ["replicate to S3", "minio", ["--verify"]],
     ["replicate to a cluster", "named keys", ["--verify"]],
   ])("%s leaves the files alone that the target's owner has withdrawn", async (name, to, flags) => {
