@@ -1,7 +1,7 @@
 /** Takes snapshots of a bucket while its files change, and checks that each is one moment and never changes. */
 import type { QuorumFs } from "@quorumfs/client";
 import { type Clock, ignore, inlineBytesMax, noop, pause } from "@quorumfs/core";
-import { absent, findMomentViolation, type Write } from "../../system/snapshots/moment.js";
+import { absent, findPointInTimeViolation, type Write } from "../../system/snapshots/point-in-time.js";
 import { valueOf } from "./file-api.js";
 
 export const snapshotBucket = "moments";
@@ -138,7 +138,7 @@ export class SnapshotLoad {
       if (listed.has(path) === !found) onViolation(`${name}: its listing and a read disagree on ${path}`);
       states.set(path, state);
     }
-    const why = snapshot.states ? undefined : findMomentViolation({ ...snapshot, states }, this.#writes);
+    const why = snapshot.states ? undefined : findPointInTimeViolation({ ...snapshot, states }, this.#writes);
     if (why) onViolation(`${name} is not one moment: ${why}`);
     snapshot.states = states;
     this.report.reads += 1;

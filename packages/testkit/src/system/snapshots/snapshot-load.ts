@@ -10,7 +10,7 @@ import type { Coverage } from "../../simulation/coverage.js";
 import type { Prng } from "../../simulation/prng.js";
 import type { SimulatedCluster } from "../cluster/simulated-cluster.js";
 import type { SystemPlan } from "../plan/system-plan.js";
-import { absent, findMomentViolation, type Write } from "./moment.js";
+import { absent, findPointInTimeViolation, type Write } from "./point-in-time.js";
 
 const ownBucket = "moments";
 const restoredFolder = "restored/";
@@ -111,7 +111,7 @@ export class SnapshotLoad {
 
   check(): string | undefined {
     for (const { states, ...taken } of this.#taken) {
-      const violation = states && findMomentViolation({ ...taken, states }, this.#writes);
+      const violation = states && findPointInTimeViolation({ ...taken, states }, this.#writes);
       if (violation) return `${taken.readAs}, taken from ${taken.startedAt} to ${taken.endedAt} ms: ${violation}`;
       if (states) this.#coverage.count("snapshots: checked to be one moment");
     }

@@ -133,7 +133,7 @@ async function takePartWithUndecidedVotes(it, { restarts }): Promise<void> {
 }
 
 /** Writes one file after the other while a snapshot is taken that node 2 hears of late. */
-async function expectOneMoment(it): Promise<void> {
+async function expectPointInTime(it): Promise<void> {
   it.cluster.network.links.delay(it.cluster.superNode.machine, it.node(2).machine, 450);
   const written = [];
   let outcome;
@@ -252,7 +252,7 @@ export const stories = {
       assert.equal(await it.read("files--s/a"), "old");
     }),
 
-  "it is one moment, although a node hears of it late": () => play(apart, expectOneMoment),
+  "it is one moment, although a node hears of it late": () => play(apart, expectPointInTime),
 
   "it is one moment, although a node restarts in the pause": () =>
     play(apart, (it) => {
@@ -261,7 +261,7 @@ export const stories = {
         it.node(1).kill("killed");
         await it.node(1).start();
       });
-      return expectOneMoment(it);
+      return expectPointInTime(it);
     }),
 
   "writes go on if the SuperNode dies in the pause": () =>

@@ -1,12 +1,12 @@
 import { expect, test } from "@jest/globals";
-import { absent, findMomentViolation } from "../../../src/system/snapshots/moment.js";
+import { absent, findPointInTimeViolation } from "../../../src/system/snapshots/point-in-time.js";
 
 const writes = [
   { path: "target", state: "new", startedAt: 10, endedAt: 20 },
   { path: "pointer", state: "new", startedAt: 30, endedAt: 40 },
 ];
 const check = (startedAt, endedAt, target, pointer) =>
-  findMomentViolation({ startedAt, endedAt, states: new Map(Object.entries({ target, pointer })) }, writes);
+  findPointInTimeViolation({ startedAt, endedAt, states: new Map(Object.entries({ target, pointer })) }, writes);
 
 test("a snapshot may show any moment while it was taken", () => {
   expect(check(0, 50, absent, absent)).toBeUndefined();

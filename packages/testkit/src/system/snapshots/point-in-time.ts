@@ -20,7 +20,7 @@ export interface TakenSnapshot {
 }
 
 /** @returns why the snapshot cannot be one moment; undefined if it can */
-export function findMomentViolation(snapshot: TakenSnapshot, writes: readonly Write[]): string | undefined {
+export function findPointInTimeViolation(snapshot: TakenSnapshot, writes: readonly Write[]): string | undefined {
   const files = [...snapshot.states].map(([path, state]) => {
     const start: Write = { path, state: absent, startedAt: -Infinity, endedAt: -Infinity };
     const earlier = [start, ...writes.filter((write) => write.path === path && write.startedAt <= snapshot.endedAt)];
