@@ -12,7 +12,7 @@ import {
 import { existingTagPrefix, hasExistingTags, unknownTags } from "./existing-tags.js";
 import { isInRange, parseIpRange } from "./ip-range.js";
 import { Pattern } from "./pattern.js";
-import { Place } from "./place.js";
+import { PolicyElement } from "./element.js";
 import type { Question, Statement } from "./question.js";
 
 export interface Condition {
@@ -35,16 +35,16 @@ type Test = (actual: string, question: Question) => boolean;
 interface Operator {
   /** The types of key that it can compare. */
   readonly types: readonly ConditionKey["type"][];
-  readonly testFor: (expected: Place) => Test;
+  readonly testFor: (expected: PolicyElement) => Test;
   readonly isNegated?: boolean;
 }
 
 /** Parses a text that may have variables. */
-export function patternAt(place: Place, text: string, hasWildcards = true): Pattern {
+export function patternAt(element: PolicyElement, text: string, hasWildcards = true): Pattern {
   const variableNamed = (name: string): string => {
     const known = variableNames.find((candidate) => candidate.toLowerCase() === name.toLowerCase());
     if (known) return known;
-    throw place.error(`has the variable ${JSON.stringify(name.slice(0, 80))}; use ${variableNames.join(", ")}`);
+    throw element.error(`has the variable ${JSON.stringify(name.slice(0, 80))}; use ${variableNames.join(", ")}`);
   };
   return Pattern.parse(text, { hasWildcards, variableNamed });
 }
@@ -61,21 +61,21 @@ function textOperator({ hasWildcards = false, ignoresCase = false }): Operator {
   };
 }
 
-function numberAt(place: Place): number {
-  if (/^-?\d+(\.\d+)?$/.test(place.text)) return Number(place.text);
-  throw place.unsupported("a number");
+function numberAt(element: PolicyElement): number {
+  if (/^-?\d+(\.\d+)?$/.test(element.text)) return Number(element.text);
+  throw element.unsupported("a number");
 }
 
-function secondsAt(place: Place): number {
-  const seconds = /^\d+$/.test(place.text) ? Number(place.text) : parseIsoTime(place.text) / 1000;
-  if (Number.isNaN(seconds)) throw place.unsupported("a time such as 2030-12-31T12:00:00Z");
+function secondsAt(element: PolicyElement): number {
+  const seconds = /^\d+$/.test(element.text) ? Number(element.text) : parseIsoTime(element.text) / 1000;
+  if (Number.isNaN(seconds)) throw element.unsupported("a time such as 2030-12-31T12:00:00Z");
   return seconds;
 }
 
-function booleanAt(place: Place): string {
-  const text = place.text.toLowerCase();
+function booleanAt(element: PolicyElement): string {
+  const text = element.text.toLowerCase();
   if (text === "true" || text === "false") return text;
-  throw place.unsupported("true or false");
+  throw element.unsupported("true or false");
 }
 
 const comparisons: Readonly<Record<string, (actual: number, expected: number) => boolean>> = {
@@ -86,27 +86,27 @@ const comparisons: Readonly<Record<string, (actual: number, expected: number) =>
   GreaterThanEquals: (actual, expected) => actual >= expected,
 };
 
-function comparingOperators(family: string, types: Operator["types"], parse: (place: Place) => number) {
+function comparingOperators(family: string, types: Operator["types"], parse: (element: PolicyElement) => number) {
   return Object.entries(comparisons).map(([name, compare]): [string, Operator] => {
-    const testFor = (place: Place): Test => {
-      const expected = parse(place);
+    const testFor = (element: PolicyElement): Test => {
+      const expected = parse(element);
       return (actual) => compare(Number(actual), expected);
     };
     return [family + name, { types, testFor }];
   });
 }
 
-function addressTestFor(place: Place): Test {
-  const range = parseIpRange(place.text);
-  if (!range) throw place.unsupported("an IP address, or a range such as 10.0.0.0/8");
+function addressTestFor(element: PolicyElement): Test {
+  const range = parseIpRange(element.text);
+  if (!range) throw element.unsupported("an IP address, or a range such as 10.0.0.0/8");
   return (actual) => {
     const address = parseIpRange(actual);
     return address !== undefined && isInRange(address, range);
   };
 }
 
-function booleanTestFor(place: Place): Test {
-  const expected = booleanAt(place);
+function booleanTestFor(element: PolicyElement): Test {
+  const expected = booleanAt(element);
   return (actual) => actual === expected;
 }
 
@@ -129,7 +129,7 @@ function operatorNamed(name: string): Operator | undefined {
 }
 
 /** @param isOfMinio whether the statement has MinIO's meaning */
-export function parseConditions(block: Place, isOfMinio: boolean): Condition[] {
+export function parseConditions(block: PolicyElement, isOfMinio: boolean): Condition[] {
   return [...block.fields()].flatMap(([operator, keys]) => {
     const fields = [...keys.fields()];
     if (fields.length === 0) throw keys.error("names no key");
@@ -137,22 +137,24 @@ export function parseConditions(block: Place, isOfMinio: boolean): Condition[] {
       const key = conditionKeyNamed(name);
       if (!key)
         throw values.error("is a condition key that is not supported; docs/guides/ACCESS.md lists those that are");
-      return conditionOf(operator, isOfMinio ? keyInMinio(key) : key, { place: values, isOfMinio });
+      return conditionOf(operator, isOfMinio ? keyInMinio(key) : key, { element: values, isOfMinio });
     });
   });
 }
 
 interface Written {
-  readonly place: Place;
+  readonly element: PolicyElement;
   readonly isOfMinio: boolean;
 }
 
-function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio }: Written): Condition {
-  const written = place.items().map(asText);
+function conditionOf(operatorName: string, key: ConditionKey, { element, isOfMinio }: Written): Condition {
+  const written = element.items().map(asText);
   const values =
-    key.name === kmsKeyIdName ? written.map(({ text, path }) => new Place(withoutKeyPrefix(text), path)) : written;
+    key.name === kmsKeyIdName
+      ? written.map(({ text, path }) => new PolicyElement(withoutKeyPrefix(text), path))
+      : written;
   const holdsFor =
-    operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { place, values, isOfMinio });
+    operatorName === "Null" ? nullTest(values) : valueTest(operatorName, key, { element, values, isOfMinio });
   const isAboutExistingTags = key.name.startsWith(existingTagPrefix);
   const isFact = !isAboutExistingTags && key.name.startsWith("s3:") && key.name !== "s3:authType";
   const isAboutPrefixes = key.name === "s3:prefix" && /^String(Like|Equals)$/.test(operatorName);
@@ -182,7 +184,7 @@ function conditionOf(operatorName: string, key: ConditionKey, { place, isOfMinio
 
 type KeyTest = (actual: ReturnType<ConditionKey["valueOf"]>, question: Question) => boolean;
 
-function nullTest(values: readonly Place[]): KeyTest {
+function nullTest(values: readonly PolicyElement[]): KeyTest {
   const expected = values.map(booleanAt);
   return (actual) => expected.includes(String(actual === undefined));
 }
@@ -190,13 +192,14 @@ function nullTest(values: readonly Place[]): KeyTest {
 function valueTest(
   operatorName: string,
   key: ConditionKey,
-  { place, values, isOfMinio }: Written & { readonly values: readonly Place[] },
+  { element, values, isOfMinio }: Written & { readonly values: readonly PolicyElement[] },
 ): KeyTest {
   const [, quantifier, name = "", ifExists] =
     /^(?:(ForAllValues|ForAnyValue):)?(.*?)(IfExists)?$/s.exec(operatorName) ?? [];
   const operator = operatorNamed(name);
-  if (!operator) throw place.error("has an operator that is not supported; docs/guides/ACCESS.md lists those that are");
-  if (!operator.types.includes(key.type)) throw place.error(`has an operator that cannot compare a ${key.type}`);
+  if (!operator)
+    throw element.error("has an operator that is not supported; docs/guides/ACCESS.md lists those that are");
+  if (!operator.types.includes(key.type)) throw element.error(`has an operator that cannot compare a ${key.type}`);
   const { isNegated = false } = operator;
   const tests = values.map(operator.testFor);
   // Without a quantifier, a key that is missing is unlike every value.
@@ -212,9 +215,9 @@ function valueTest(
 }
 
 /** Numbers and booleans may be written without quotes. */
-function asText(place: Place): Place {
-  const { value, path } = place;
-  return typeof value === "number" || typeof value === "boolean" ? new Place(String(value), path) : place;
+function asText(element: PolicyElement): PolicyElement {
+  const { value, path } = element;
+  return typeof value === "number" || typeof value === "boolean" ? new PolicyElement(String(value), path) : element;
 }
 
 /** S3's limits: a range that is wider than /8, or /32 for IPv6, is as good as everybody. */

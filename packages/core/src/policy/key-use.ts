@@ -4,7 +4,7 @@
  * and a copy of the ciphertext would open for whoever may read its new name.
  */
 import { Pattern } from "./pattern.js";
-import type { Place } from "./place.js";
+import type { PolicyElement } from "./element.js";
 import type { ActionRequest } from "./question.js";
 
 type KeyTest = (key: string) => boolean;
@@ -14,7 +14,7 @@ type KeyTest = (key: string) => boolean;
  * @returns a test for the requests that it is about; undefined if it is about no use of a key
  */
 export function keyUseTest(
-  fields: ReadonlyMap<string, Place>,
+  fields: ReadonlyMap<string, PolicyElement>,
   names: (action: string) => boolean,
 ): ((request: ActionRequest) => boolean) | undefined {
   const [isAboutReads, isAboutWrites] = [names("kms:Decrypt"), names("kms:Encrypt") || names("kms:GenerateDataKey")];
@@ -30,7 +30,7 @@ export function keyUseTest(
 }
 
 /** A resource that is not plainly the name of a key, such as an alias, counts against the caller. */
-function keyTestOf(fields: ReadonlyMap<string, Place>): KeyTest {
+function keyTestOf(fields: ReadonlyMap<string, PolicyElement>): KeyTest {
   const testsOf = (name: string) =>
     fields
       .get(name)

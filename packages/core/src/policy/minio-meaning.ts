@@ -6,7 +6,7 @@
 import { type Action } from "./actions.js";
 import { patternAt } from "./conditions.js";
 import type { Variables } from "./pattern.js";
-import type { Place } from "./place.js";
+import type { PolicyElement } from "./element.js";
 import type { ActionRequest } from "./question.js";
 
 /** A statement has MinIO's meaning if its Sid begins with this. */
@@ -91,10 +91,10 @@ export type ResourceTest = (name: string, variables: Variables) => boolean | und
  * Tests `BUCKET/PATH`. In a user's policy, MinIO calls a bucket `BUCKET/`, and the cluster `/`. A `?` stands for one
  * byte. A name also matches if it equals the pattern but for a slash at its end.
  */
-export function resourceTestInMinio(place: Place, text: string): ResourceTest {
+export function resourceTestInMinio(element: PolicyElement, text: string): ResourceTest {
   const hasBytes = text.includes("?");
-  const pattern = patternAt(place, hasBytes ? bytesOf(text) : text);
-  const literal = patternAt(place, text, false);
+  const pattern = patternAt(element, hasBytes ? bytesOf(text) : text);
+  const literal = patternAt(element, text, false);
   return (name, variables) =>
     (/[^/]\/$/.test(name) && literal.matches(name.slice(0, -1), variables)) ||
     (hasBytes

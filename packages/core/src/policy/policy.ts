@@ -28,7 +28,7 @@ import {
   resourceTestInMinio,
 } from "./minio-meaning.js";
 import { Pattern, type Variables } from "./pattern.js";
-import { Place } from "./place.js";
+import { PolicyElement } from "./element.js";
 import {
   type Identity,
   type PartOfRead,
@@ -69,10 +69,10 @@ export function compilePolicy(text: string, owner: PolicyOwner): Policy {
   const isAllOfMinio = owner.meaning === "minio" || (owner.bucket === undefined && sids.includes(twinSid) && !hasMarks);
   const isCapped = owner.meaning === "capped" || (typeof id === "string" && id.startsWith(cappedId));
   const cap = isCapped && !isAllOfMinio ? compilePolicy(text, { ...owner, meaning: "minio" }) : undefined;
-  return statements.flatMap((place, index) => {
-    const sid = sidOf(place);
+  return statements.flatMap((element, index) => {
+    const sid = sidOf(element);
     const isTwin = sid === twinSid && (isAllOfMinio || hasMarks);
-    const statement = new PolicyStatement(place, index, {
+    const statement = new PolicyStatement(element, index, {
       ...owner,
       isOfMinio: isAllOfMinio || isTwin || isMarked(sid),
       cap,
@@ -87,8 +87,8 @@ export function statementsOf(text: string): unknown[] {
   return parseDocument(text).statements.map(({ value }) => value);
 }
 
-function parseDocument(text: string): { readonly id: unknown; readonly statements: readonly Place[] } {
-  const root = new Place(parseJson(text));
+function parseDocument(text: string): { readonly id: unknown; readonly statements: readonly PolicyElement[] } {
+  const root = new PolicyElement(parseJson(text));
   // MinIO writes `Id` in capitals.
   const fields = root.fields(["Version", "Id", "ID", "Statement"]);
   const version = fields.get("Version");
@@ -101,7 +101,7 @@ function parseDocument(text: string): { readonly id: unknown; readonly statement
   return { id: (fields.get("Id") ?? fields.get("ID"))?.value, statements: statements.items() };
 }
 
-function sidOf(statement: Place): string {
+function sidOf(statement: PolicyElement): string {
   const sid = statement.fields().get("Sid")?.value;
   return typeof sid === "string" ? sid : "";
 }
@@ -122,7 +122,7 @@ export function compileStoredPolicy(text: string | undefined, owner: PolicyOwner
 }
 
 function parseJson(text: string): unknown {
-  const whole = new Place(undefined);
+  const whole = new PolicyElement(undefined);
   if (text.length > policyLengthMax) throw whole.error(`is longer than ${policyLengthMax} characters`);
   let value: unknown;
   try {
@@ -190,25 +190,26 @@ class PolicyStatement implements Statement {
   readonly #isAboutKeyUse: ReturnType<typeof keyUseTest>;
 
   constructor(
-    place: Place,
+    element: PolicyElement,
     index: number,
     { title, bucket, isOfMinio, cap }: PolicyOwner & { readonly isOfMinio: boolean; readonly cap: Policy | undefined },
   ) {
     const names = ["Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition"];
-    const fields = place.fields(bucket === undefined ? names : [...names, "Principal", "NotPrincipal"]);
-    const select = <Item>(name: string, parse: (place: Place) => readonly Item[]): Selection<Item> => {
+    const fields = element.fields(bucket === undefined ? names : [...names, "Principal", "NotPrincipal"]);
+    const select = <Item>(name: string, parse: (element: PolicyElement) => readonly Item[]): Selection<Item> => {
       const [plain, negated] = [fields.get(name), fields.get(`Not${name}`)];
       const given = plain ?? negated;
-      if (!given || (plain && negated)) throw place.error(`needs either ${name} or Not${name}`);
+      if (!given || (plain && negated)) throw element.error(`needs either ${name} or Not${name}`);
       return { items: parse(given), isNegated: !plain };
     };
     const effect = fields.get("Effect")?.value;
-    if (effect !== "Allow" && effect !== "Deny") throw place.error('needs the Effect "Allow" or "Deny"');
+    if (effect !== "Allow" && effect !== "Deny") throw element.error('needs the Effect "Allow" or "Deny"');
     this.effect = effect;
     this.#principals = bucket === undefined ? undefined : select("Principal", parsePrincipals);
-    if (this.#principals?.isNegated && effect === "Allow") throw place.error('can have NotPrincipal only with "Deny"');
+    if (this.#principals?.isNegated && effect === "Allow")
+      throw element.error('can have NotPrincipal only with "Deny"');
     const isDenial = effect === "Deny" && fields.has("Action");
-    const parseActions = (items: readonly Place[]): Action[] =>
+    const parseActions = (items: readonly PolicyElement[]): Action[] =>
       items.flatMap((item) => withImplied(item, parseAction(item, { effect, bucket }), isDenial));
     const named = select("Action", (list) => parseActions(list.items()));
     const listed = fields.get("Action")?.items() ?? [];
@@ -219,26 +220,26 @@ class PolicyStatement implements Statement {
     const hasResource = fields.has("Resource") || fields.has("NotResource");
     this.#resources =
       bucket === undefined && (isKms || (needsNoResource && !hasResource))
-        ? { items: [parseResource(new Place("*"), bucket, isOfMinio)], isNegated: false }
+        ? { items: [parseResource(new PolicyElement("*"), bucket, isOfMinio)], isNegated: false }
         : select("Resource", (list) => list.items().map((item) => parseResource(item, bucket, isOfMinio)));
     // MinIO's own policies write the Resource of its `admin:` actions as all buckets.
     const administrative = parseActions(listed.filter(isAdminItem));
     const { items: resources, isNegated: areExcepted } = this.#resources;
     if (administrative.length > 0 && (areExcepted || !resources.some(({ text }) => text === "*"))) {
-      throw place.error(`has admin: actions, which cannot be limited to buckets; leave out the Resource, or use "*"`);
+      throw element.error(`has admin: actions, which cannot be limited to buckets; leave out the Resource, or use "*"`);
     }
     const isNamed = (action: Action) => named.items.includes(action) !== named.isNegated;
     const covers = (action: Action) => this.#covers(action, named, bucket);
     this.#actions = new Set([...actions.filter((action) => isNamed(action) && covers(action)), ...administrative]);
     if (bucket !== undefined && this.#actions.size === 0 && named.items.length > 0) {
       const arn = resourcePrefix + bucket;
-      throw place.error(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/*`);
+      throw element.error(`has an Action that does not apply to its Resource; lists need ${arn}, and objects ${arn}/*`);
     }
     if (!named.isNegated && this.#actions.size === 0 && named.items.some((action) => scopeOf(action) === "cluster")) {
-      throw place.error('is about the cluster, which needs the Resource "*"');
+      throw element.error('is about the cluster, which needs the Resource "*"');
     }
     // The twin of `*-prod/*` names the buckets `*-prod`, and not every object whose name ends so.
-    const isTwin = isOfMinio && sidOf(place) === twinSid && !areExcepted;
+    const isTwin = isOfMinio && sidOf(element) === twinSid && !areExcepted;
     this.#objectResources = isTwin ? resources.filter(({ path }) => path) : resources;
     this.#bucketSuffix = isOfMinio && bucket === undefined ? "/" : "";
     if (isOfMinio) {
@@ -259,9 +260,9 @@ class PolicyStatement implements Statement {
     this.#conditions = condition ? parseConditions(condition, isOfMinio) : [];
     if (!isOfMinio && this.#conditions.some(({ isAboutExistingTags }) => isAboutExistingTags))
       listed.forEach(checkHasTags);
-    const sid = sidOf(place);
+    const sid = sidOf(element);
     this.source = `statement ${index + 1}${sid ? ` (${sid})` : ""} of ${title}`;
-    this.text = JSON.stringify(place.value);
+    this.text = JSON.stringify(element.value);
     const isForEverybody = effect === "Allow" && this.#principals?.items.includes("*") === true;
     this.isPublic = isForEverybody && !this.#conditions.some(({ selectsCallers }) => selectsCallers);
     if (bucket !== undefined && effect === "Allow" && !named.isNegated && !areExcepted && !this.text.includes("${")) {
@@ -382,10 +383,10 @@ class PolicyStatement implements Statement {
   }
 }
 
-function parsePrincipals(place: Place): string[] {
-  if (place.value === "*") return ["*"];
-  const list = place.fields(["AWS"]).get("AWS");
-  if (!list) throw place.error("names nobody");
+function parsePrincipals(element: PolicyElement): string[] {
+  if (element.value === "*") return ["*"];
+  const list = element.fields(["AWS"]).get("AWS");
+  if (!list) throw element.error("names nobody");
   return list.items().map((item) => {
     if (item.text === "*") return "*";
     const [, kind = "user", name] = principalPattern.exec(item.text) ?? [];
@@ -394,28 +395,31 @@ function parsePrincipals(place: Place): string[] {
   });
 }
 
-function actionMatcher({ text }: Place): (name: string) => boolean {
+function actionMatcher({ text }: PolicyElement): (name: string) => boolean {
   const pattern = Pattern.parse(text.toLowerCase(), { hasWildcards: true });
   return (name) => pattern.matches(name.toLowerCase()) === true;
 }
 
-function parseAction(place: Place, { effect, bucket }: { effect: string; bucket: string | undefined }): Action[] {
-  const isNamed = actionMatcher(place);
+function parseAction(
+  element: PolicyElement,
+  { effect, bucket }: { effect: string; bucket: string | undefined },
+): Action[] {
+  const isNamed = actionMatcher(element);
   const named = actions.filter(isNamed);
-  const isAboutCluster = named.length > 0 ? named.every((one) => scopeOf(one) === "cluster") : isAdminItem(place);
+  const isAboutCluster = named.length > 0 ? named.every((one) => scopeOf(one) === "cluster") : isAdminItem(element);
   if (bucket !== undefined && isAboutCluster) {
-    throw place.error("is about the cluster, so it belongs in the policy of a user, a group or a role");
+    throw element.error("is about the cluster, so it belongs in the policy of a user, a group or a role");
   }
   if (named.length > 0 || foreignActions.some(isNamed)) return named;
   // No such call is served. `key-use.ts` has what a Deny of them means for files.
-  if (bucket === undefined && /^kms:/i.test(place.text)) return [];
+  if (bucket === undefined && /^kms:/i.test(element.text)) return [];
   const includingAction = Object.entries(includedActions).find(([name]) => isNamed(name))?.[1];
   if (includingAction && effect === "Allow") return [];
-  throw place.unsupported(includingAction ?? "an action of docs/guides/ACCESS.md");
+  throw element.unsupported(includingAction ?? "an action of docs/guides/ACCESS.md");
 }
 
 /** A Deny of deleting objects with a certain tag would protect nothing. */
-function checkHasTags(item: Place): void {
+function checkHasTags(item: PolicyElement): void {
   const named = actions.filter(actionMatcher(item));
   if (named.length === 0 || named.some(hasExistingTags)) return;
   throw item.error(
@@ -423,7 +427,7 @@ function checkHasTags(item: Place): void {
   );
 }
 
-function isAdminItem({ text }: Place): boolean {
+function isAdminItem({ text }: PolicyElement): boolean {
   return /^admin:/i.test(text);
 }
 
@@ -431,7 +435,7 @@ function isAdminItem({ text }: Place): boolean {
  * To operate includes every `admin:` action, and `admin:*` is to operate. A Deny of a single one must take away the
  * right to operate as well, or the caller could do the same thing with the command line.
  */
-function withImplied(item: Place, named: readonly Action[], isDenial: boolean): readonly Action[] {
+function withImplied(item: PolicyElement, named: readonly Action[], isDenial: boolean): readonly Action[] {
   const implied = new Set(named);
   if (named.includes("quorumfs:Operate")) for (const action of adminActions) implied.add(action);
   if (named.includes("quorumfs:Observe")) implied.add("admin:ServerInfo").add("admin:Prometheus");
@@ -440,22 +444,22 @@ function withImplied(item: Place, named: readonly Action[], isDenial: boolean): 
   return [...implied];
 }
 
-function parseResource(place: Place, ownBucket: string | undefined, isOfMinio: boolean): Resource {
-  const isEverything = place.text === "*";
-  const text = isEverything ? "*" : place.text.slice(resourcePrefix.length);
-  if (!isEverything && (!place.text.startsWith(resourcePrefix) || /^(\/|$)/.test(text))) {
-    throw place.unsupported(`${resourcePrefix}BUCKET or ${resourcePrefix}BUCKET/PATTERN`);
+function parseResource(element: PolicyElement, ownBucket: string | undefined, isOfMinio: boolean): Resource {
+  const isEverything = element.text === "*";
+  const text = isEverything ? "*" : element.text.slice(resourcePrefix.length);
+  if (!isEverything && (!element.text.startsWith(resourcePrefix) || /^(\/|$)/.test(text))) {
+    throw element.unsupported(`${resourcePrefix}BUCKET or ${resourcePrefix}BUCKET/PATTERN`);
   }
-  const pattern = patternAt(place, text);
+  const pattern = patternAt(element, text);
   const [, bucketText = text, pathText] = /^((?:\$\{[^}]*\}|[^/$]|\$(?!\{))*)\/(.*)$/s.exec(text) ?? [];
-  const bucket = patternAt(place, bucketText);
+  const bucket = patternAt(element, bucketText);
   // A star at the end of a bucket's name goes on into its paths.
-  const path = pathText === undefined && !text.endsWith("*") ? undefined : patternAt(place, pathText ?? "*");
+  const path = pathText === undefined && !text.endsWith("*") ? undefined : patternAt(element, pathText ?? "*");
   if (ownBucket !== undefined && bucket.matches(ownBucket) === false) {
-    throw place.unsupported(`${resourcePrefix}${ownBucket} or ${resourcePrefix}${ownBucket}/PATTERN`);
+    throw element.unsupported(`${resourcePrefix}${ownBucket} or ${resourcePrefix}${ownBucket}/PATTERN`);
   }
   const matches: ResourceTest = isOfMinio
-    ? resourceTestInMinio(place, text)
+    ? resourceTestInMinio(element, text)
     : (name, variables) => pattern.matches(name, variables);
   return { matches, bucket, path, text, isEverything };
 }

@@ -3,7 +3,7 @@ import { invalidArgument } from "../errors/invalid-argument.js";
 import { quoteJson } from "../file/quote.js";
 
 /** A value in a policy, with the way to it, so that an error can say where the mistake is. */
-export class Place {
+export class PolicyElement {
   readonly value: unknown;
   /** Like `Statement[1].Action`; empty for the whole policy. */
   readonly path: string;
@@ -13,7 +13,7 @@ export class Place {
     this.path = path;
   }
 
-  /** @param fault follows the name of the place */
+  /** @param fault follows the name of the element */
   error(fault: string): Error {
     return invalidArgument(`${this.path === "" ? "the policy" : `the policy's ${this.path}`} ${fault}`);
   }
@@ -23,20 +23,20 @@ export class Place {
   }
 
   /** @param names the only ones that it may have */
-  fields(names?: readonly string[]): ReadonlyMap<string, Place> {
+  fields(names?: readonly string[]): ReadonlyMap<string, PolicyElement> {
     if (!isRecord(this.value)) throw this.error("must be an object");
     const entries = Object.entries(this.value);
     const unknown = entries.find(([name]) => names && !names.includes(name));
     if (unknown) throw this.error(`has the element ${quoteJson(unknown[0])}; use ${names?.join(", ")}`);
     const prefix = this.path === "" ? "" : `${this.path}.`;
-    return new Map(entries.map(([name, value]) => [name, new Place(value, prefix + name.slice(0, 80))]));
+    return new Map(entries.map(([name, value]) => [name, new PolicyElement(value, prefix + name.slice(0, 80))]));
   }
 
   /** The items of a list, or a single value as a list. */
-  items(): readonly Place[] {
+  items(): readonly PolicyElement[] {
     if (!Array.isArray(this.value)) return [this];
     if (this.value.length === 0) throw this.error("is an empty list");
-    return this.value.map((item, index) => new Place(item, `${this.path}[${index}]`));
+    return this.value.map((item, index) => new PolicyElement(item, `${this.path}[${index}]`));
   }
 
   get text(): string {
