@@ -3,7 +3,7 @@ import type { Placement } from "@quorumfs/proto";
 
 /** A placement says which nodes hold a file. Many files share one, so a page lists each placement only once. */
 
-interface Place {
+interface FilePlacement {
   /** The nodes that hold the newest version. */
   readonly holders: readonly NodeId[];
   /** The nodes that hold an older version, or a damaged record. */
@@ -16,11 +16,11 @@ export class Placements {
   readonly #indexes: number[] = [];
   readonly #byKey = new Map<string, number>();
 
-  add(place: Place): void {
-    const key = `${place.holders.join()}|${place.behind.join()}`;
+  add(placement: FilePlacement): void {
+    const key = `${placement.holders.join()}|${placement.behind.join()}`;
     const index = this.#byKey.getOrInsertComputed(
       key,
-      () => this.#list.push({ holders: [...place.holders], behind: [...place.behind] }) - 1,
+      () => this.#list.push({ holders: [...placement.holders], behind: [...placement.behind] }) - 1,
     );
     this.#indexes.push(index);
   }
@@ -33,7 +33,7 @@ export class Placements {
   encoded(): Uint8Array {
     if (this.#list.length <= 1) return new Uint8Array(0);
     const view = new DataView(new ArrayBuffer(this.#indexes.length * 2));
-    for (const [index, place] of this.#indexes.entries()) view.setUint16(index * 2, place, true);
+    for (const [file, index] of this.#indexes.entries()) view.setUint16(file * 2, index, true);
     return new Uint8Array(view.buffer);
   }
 }

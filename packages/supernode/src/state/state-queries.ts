@@ -309,12 +309,12 @@ function summaryOf({ totals, olderTotals, unreachable, isTruncated: truncated }:
 
 /** Converts a page into batches of one message per file, for callers that do not support columns. */
 export function* fileMessages({ bucket, files, placements, placementOf }: FilePage): Generator<FileState[]> {
-  const places = new DataView(placementOf.buffer, placementOf.byteOffset, placementOf.length);
+  const indexes = new DataView(placementOf.buffer, placementOf.byteOffset, placementOf.length);
   let messages: FileState[] = [];
   let index = 0;
   for (const { path, version, size, etag, modifiedAtMs } of files ? rowsOf(files) : []) {
-    const place = placements[places.byteLength === 0 ? 0 : places.getUint16(index * 2, true)];
-    const { holders = [], behind = [] } = place ?? {};
+    const placement = placements[indexes.byteLength === 0 ? 0 : indexes.getUint16(index * 2, true)];
+    const { holders = [], behind = [] } = placement ?? {};
     messages.push({ bucket, path, version, size, etag, holders, behind, modifiedAtMs });
     index += 1;
     if (messages.length < filesPerMessageMax) continue;
