@@ -100,8 +100,8 @@ export class FileSystem {
   }
 
   /** Always asks the cluster, so that a file is found as soon as another machine has closed it. */
-  async lookup(place: NameInDirectory, caller: Caller): Promise<Inode> {
-    const path = await this.#pathOf(place, caller);
+  async lookup(child: NameInDirectory, caller: Caller): Promise<Inode> {
+    const path = await this.#pathOf(child, caller);
     const { earlyOpens } = this.files;
     let handle: FileHandle | undefined;
     // If the open fails, fall back to `stat`: an unreadable file must still be found, so that it can be deleted.
@@ -178,13 +178,13 @@ export class FileSystem {
    * stored when it is closed. So is that of a copying program, whose O_EXCL is decided then.
    */
   async create(
-    place: NameInDirectory,
+    child: NameInDirectory,
     openMode: OpenMode & { mode: number; isExclusive: boolean },
     caller: Caller,
   ): Promise<OpenFile> {
-    const path = await this.#pathOf(place, caller);
+    const path = await this.#pathOf(child, caller);
     const heritage = this.#heritageOf(path, caller);
-    const edits = { ...this.#editsForNew(place, "file", openMode.mode, caller), ...tagsFrom(heritage.tagsOf) };
+    const edits = { ...this.#editsForNew(child, "file", openMode.mode, caller), ...tagsFrom(heritage.tagsOf) };
     const { isExclusive } = openMode;
     if (!openMode.appends && (!isExclusive || copyingPrograms.has(this.#options.processes.nameOf(caller.pid)))) {
       const planned = { ...heritage, attributes: edited({}, edits) };
@@ -224,15 +224,15 @@ export class FileSystem {
 
   /** Makes a directory, an empty file or a link. */
   async make(
-    place: NameInDirectory,
+    child: NameInDirectory,
     { kind, mode, target = "" }: { kind: Kind; mode: number; target?: string },
     caller: Caller,
   ): Promise<Inode> {
-    const path = await this.#pathOf(place, caller);
+    const path = await this.#pathOf(child, caller);
     if (kind === "directory" && !this.#remote.fitsPathLimit(directoryPrefix(path)))
       throw new SystemError("ENAMETOOLONG");
     const heritage = kind === "file" ? this.#heritageOf(path, caller) : {};
-    const edits = { ...this.#editsForNew(place, kind, mode, caller), ...tagsFrom(heritage.tagsOf) };
+    const edits = { ...this.#editsForNew(child, kind, mode, caller), ...tagsFrom(heritage.tagsOf) };
     return this.#storeNew(path, kind, edits, { text: target, ...heritage }, caller);
   }
 
@@ -275,9 +275,9 @@ export class FileSystem {
     return await handle.read({ offset: 0, length: linkBytesMax });
   }
 
-  async unlink(place: NameInDirectory, call: Call): Promise<void> {
-    const path = await this.#pathOf(place, call);
-    await this.#ensureMarker(place.parent, call);
+  async unlink(child: NameInDirectory, call: Call): Promise<void> {
+    const path = await this.#pathOf(child, call);
+    await this.#ensureMarker(child.parent, call);
     await this.files.replace(path, call, async (inode) => {
       const isStored = !inode || inode.file !== undefined;
       if (isStored) await this.#remote.delete(path, {}, call);
@@ -286,10 +286,10 @@ export class FileSystem {
     this.inodes.noteOwnEntry(path);
   }
 
-  async removeDirectory(place: NameInDirectory, call: Call): Promise<void> {
-    const path = await this.#pathOf(place, call);
+  async removeDirectory(child: NameInDirectory, call: Call): Promise<void> {
+    const path = await this.#pathOf(child, call);
     if (!(await isEmptyDirectory(this.#context, path, call))) throw new SystemError("ENOTEMPTY");
-    await this.#ensureMarker(place.parent, call);
+    await this.#ensureMarker(child.parent, call);
     await this.files.replace(path, call, () => this.#remote.delete(directoryPrefix(path), {}, call));
     this.inodes.noteOwnEntry(path);
   }

@@ -73,7 +73,7 @@ export function operationsOf(
   const openFiles = new Handles<OpenFile>();
   const listings = new Handles<Listing>();
   const inodeOf = (request: Request): Inode => inodes.get(request.inode);
-  const placeOf = (request: Request, offset = 0): NameInDirectory => ({
+  const childOf = (request: Request, offset = 0): NameInDirectory => ({
     parent: inodeOf(request),
     name: request.text(offset),
   });
@@ -90,7 +90,7 @@ export function operationsOf(
   const rename = (request: Request, caller: Caller, { flags, namesAt }: Record<"flags" | "namesAt", number>) => {
     if (flags & ~renameNoReplace) throw new SystemError("EINVAL");
     const to = { parent: inodes.get(request.u64(0)), name: request.text(namesAt, 1) };
-    return fs.rename(placeOf(request, namesAt), to, { ifAbsent: flags === renameNoReplace }, caller);
+    return fs.rename(childOf(request, namesAt), to, { ifAbsent: flags === renameNoReplace }, caller);
   };
   const setLock = (request: Request, signal?: AbortSignal): Promise<void> | undefined => {
     const lock = lockOf(request);
@@ -105,7 +105,7 @@ export function operationsOf(
     statfs: async () => spaceReply(await fs.room.space()),
 
     async lookup(request, caller) {
-      const inode = await fs.lookup(placeOf(request), caller);
+      const inode = await fs.lookup(childOf(request), caller);
       return entry(inode, { cachesName: !files.earlyOpens.has(caller.pid) });
     },
     getattr: async (request, caller) => attributes(await fs.revalidate(inodeOf(request), caller)),
@@ -123,23 +123,23 @@ export function operationsOf(
     },
     readlink: (request, caller) => fs.readLink(inodeOf(request), caller),
     symlink: async (request, caller) =>
-      entry(await fs.make(placeOf(request), { kind: "symlink", mode: 0o777, target: request.text(0, 1) }, caller)),
+      entry(await fs.make(childOf(request), { kind: "symlink", mode: 0o777, target: request.text(0, 1) }, caller)),
     mkdir: async (request, caller) =>
-      entry(await fs.make(placeOf(request, 8), { kind: "directory", mode: request.u32(0) }, caller)),
+      entry(await fs.make(childOf(request, 8), { kind: "directory", mode: request.u32(0) }, caller)),
     async mknod(request, caller) {
       const mode = request.u32(0);
       if ((mode & ~0o7777) !== fileTypeBits.file) throw new SystemError("EPERM");
-      return entry(await fs.make(placeOf(request, 16), { kind: "file", mode }, caller));
+      return entry(await fs.make(childOf(request, 16), { kind: "file", mode }, caller));
     },
     link: () => Promise.reject(new SystemError("EPERM")),
-    unlink: (request, caller) => fs.unlink(placeOf(request), caller),
-    rmdir: (request, caller) => fs.removeDirectory(placeOf(request), caller),
+    unlink: (request, caller) => fs.unlink(childOf(request), caller),
+    rmdir: (request, caller) => fs.removeDirectory(childOf(request), caller),
     rename: (request, caller) => rename(request, caller, { flags: 0, namesAt: 8 }),
     rename2: (request, caller) => rename(request, caller, { flags: request.u32(8), namesAt: 16 }),
 
     async create(request, caller) {
       const file = await fs.create(
-        placeOf(request, 16),
+        childOf(request, 16),
         { ...openModeOf(request.u32(0)), mode: request.u32(4) },
         caller,
       );

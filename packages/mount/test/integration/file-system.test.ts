@@ -576,7 +576,7 @@ describe("renaming a directory", () => {
     // GNU mv does this next, because the target is now a directory.
     expect(await outcome(a.rename("in", "done/in"))).toBe("ENOTEMPTY");
     expect([await a.text("done/f"), await a.text("in/g"), await a.text("done/g")]).toEqual(["f", "g", "other"]);
-    await a.fs.rename(await a.place("in"), await a.place("done/in"), { ifAbsent: true }, { ...caller, pid: 2 });
+    await a.fs.rename(await a.child("in"), await a.child("done/in"), { ifAbsent: true }, { ...caller, pid: 2 });
   });
 
   test("moves nothing into itself through a working directory that was deleted and made again", async () => {
@@ -588,7 +588,7 @@ describe("renaming a directory", () => {
     await b.mkdir("in");
     await b.writeFile("in/f", "text");
     const rename = async (from, name) =>
-      a.fs.rename(await a.place(from), { parent, name }, { ifAbsent: false }, caller);
+      a.fs.rename(await a.child(from), { parent, name }, { ifAbsent: false }, caller);
     expect(await outcome(rename("in", "sub"))).toBe("EINVAL");
     expect([await outcome(rename("in/f", "f")), await b.readdir("in")]).toEqual(["EINVAL", ["f"]]);
   });
@@ -889,7 +889,7 @@ describe("one mount", () => {
     await a.writeFile("f", "x");
     await a.fs.setMetadata(await a.inode("f"), metadata, caller);
     await a.fs.setExtended(await a.inode("f"), { name: "user.tag", value }, caller);
-    await a.fs.make(await a.place("link"), { kind: "symlink", mode: 0o777, target: "g" }, caller);
+    await a.fs.make(await a.child("link"), { kind: "symlink", mode: 0o777, target: "g" }, caller);
     await a.rename("f", "g");
     expect((await b.inode("g")).stat).toMatchObject(metadata);
     expect(await b.fs.getExtended(await b.inode("g"), "user.tag", caller)).toEqual(value);

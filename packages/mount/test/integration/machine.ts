@@ -37,14 +37,14 @@ export class Machine {
     });
   }
 
-  async place(path) {
+  async child(path) {
     const names = path.split("/");
     const name = names.pop();
     return { parent: await this.inode(names.join("/")), name };
   }
 
   async inode(path, call = caller) {
-    return path === "" ? this.fs.inodes.get(1) : this.fs.lookup(await this.place(path), call);
+    return path === "" ? this.fs.inodes.get(1) : this.fs.lookup(await this.child(path), call);
   }
 
   /** @param flags as for `fs.open` */
@@ -63,7 +63,7 @@ export class Machine {
       : await this.inode(path).catch((error) => {
           if (error.code !== "ENOENT" || flags.startsWith("r")) throw error;
         });
-    if (!inode) return this.fs.create(await this.place(path), { ...mode, isExclusive, mode: 0o644 }, caller);
+    if (!inode) return this.fs.create(await this.child(path), { ...mode, isExclusive, mode: 0o644 }, caller);
     return this.fs.files.open(inode, mode, caller).catch((error) => {
       if (error.code !== "ESTALE" || isRepeat) throw error;
       return this.open(path, flags, true);
@@ -113,20 +113,20 @@ export class Machine {
   }
 
   async mkdir(path) {
-    await this.fs.make(await this.place(path), { kind: "directory", mode: 0o755 }, caller);
+    await this.fs.make(await this.child(path), { kind: "directory", mode: 0o755 }, caller);
   }
 
   async rmdir(path) {
     await this.inode(path);
-    await this.fs.removeDirectory(await this.place(path), caller);
+    await this.fs.removeDirectory(await this.child(path), caller);
   }
 
   async unlink(path) {
     await this.inode(path);
-    await this.fs.unlink(await this.place(path), caller);
+    await this.fs.unlink(await this.child(path), caller);
   }
 
   async rename(from, to, ifAbsent = false) {
-    await this.fs.rename(await this.place(from), await this.place(to), { ifAbsent }, caller);
+    await this.fs.rename(await this.child(from), await this.child(to), { ifAbsent }, caller);
   }
 }
