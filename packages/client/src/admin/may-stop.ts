@@ -34,10 +34,10 @@ export interface Sighting {
   readonly superNodes: readonly SuperNodeInfo[];
   /** The DataNodes that have answered, with a disk that works. */
   readonly answering: readonly number[];
-  /** For how long the places of shards are known to have stayed the same; undefined while they change. */
+  /** For how long the locations of shards are known to have stayed the same; undefined while they change. */
   readonly settledForMs: number | undefined;
-  /** The places of shards have only just changed, so the DataNodes' reports may be about the old ones. */
-  readonly hasNewPlaces: boolean;
+  /** The locations of shards have only just changed, so the DataNodes' reports may be about the old ones. */
+  readonly hasNewLocations: boolean;
 }
 
 export function mayStopOf(parts: {
@@ -46,7 +46,7 @@ export function mayStopOf(parts: {
   readonly clock: Clock;
 }): (options?: MayStopOptions) => Promise<StopVerdict> {
   const { control, nodes, clock } = parts;
-  let settled: { readonly layout: number; readonly places: string; readonly sinceMs: number } | undefined;
+  let settled: { readonly layout: number; readonly locations: string; readonly sinceMs: number } | undefined;
   return async ({ machines, zone, ...call } = {}) => {
     const [answers, earlier] = await Promise.all([
       checkNodes(nodes, { ...call, timeoutMs: probeTimeoutMs }),
@@ -59,17 +59,17 @@ export function mayStopOf(parts: {
     ]);
     const cluster = required(status.cluster, "cluster");
     if (status.outdated || !cluster.layout) throw new QuorumError({ code: "unavailable", message: status.condition });
-    const [layout, places] = [cluster.layout.number, shardPlacesOf(cluster)];
+    const [layout, locations] = [cluster.layout.number, shardPlacesOf(cluster)];
     const isScanning = cluster.nodes.some(
       ({ state, load }) => state === NodeState.NODE_STATE_UP && load?.coding?.scanning,
     );
     if (status.change || isScanning) settled = undefined;
-    else if (settled?.layout !== layout || settled.places !== places)
-      settled = { layout, places, sinceMs: clock.nowMs() };
+    else if (settled?.layout !== layout || settled.locations !== locations)
+      settled = { layout, locations, sinceMs: clock.nowMs() };
     const answering = answers.flatMap(({ node, error, fault }) => ((error ?? fault) ? [] : node));
     const settledForMs = settled && clock.nowMs() - settled.sinceMs;
-    const hasNewPlaces = places !== shardPlacesOf(required(earlier.cluster, "cluster"));
-    return judgeStop({ cluster, superNodes, answering, settledForMs, hasNewPlaces }, { machines, zone });
+    const hasNewLocations = locations !== shardPlacesOf(required(earlier.cluster, "cluster"));
+    return judgeStop({ cluster, superNodes, answering, settledForMs, hasNewLocations }, { machines, zone });
   };
 }
 
@@ -111,7 +111,7 @@ function absenceOf({ id, state, load }: Node, seen: Sighting): StopVerdict["abse
 }
 
 function fileRisks(seen: Sighting, stopping: readonly Node[], absent: StopVerdict["absent"]): readonly StopRisk[] {
-  const { cluster, settledForMs, hasNewPlaces } = seen;
+  const { cluster, settledForMs, hasNewLocations } = seen;
   const ids = stopping.map(({ id }) => id);
   const down = absent.flatMap(({ node, state }) => (state === "down" ? node : []));
   // A node that runs but is behind counts as stopping too, so that its report of missing shards is still heard.
@@ -129,7 +129,8 @@ function fileRisks(seen: Sighting, stopping: readonly Node[], absent: StopVerdic
     return !scanning && (convertingBytes === 0 || backlogMs + reportAgeMsMax <= (settledForMs ?? 0));
   };
   const running = cluster.nodes.filter(({ state }) => state === NodeState.NODE_STATE_UP);
-  const mayBeMoving = cluster.buckets.some(({ store }) => store) && (hasNewPlaces || !running.every(hasShardsInPlace));
+  const mayBeMoving =
+    cluster.buckets.some(({ store }) => store) && (hasNewLocations || !running.every(hasShardsInPlace));
   const moving: StopRisk = { to: "reads", what: "shards that may not be in their places yet", isLasting: false };
   return mayBeMoving ? [...risks, moving] : risks;
 }
