@@ -76,7 +76,7 @@ export class LocalDigests {
   find(file: StampedFile): string | undefined {
     if (!this.#isTrusted(file)) return undefined;
     try {
-      const { row, tag } = placeOf(file);
+      const { row, tag } = slotOf(file);
       const rows = this.#blockWith(row);
       const at = offsetOf(tag, rows, (row % rowsPerBlock) * rowBytes);
       if (at === undefined) return undefined;
@@ -101,7 +101,7 @@ export class LocalDigests {
     const isOlderThanBoot = ageMs > (this.#options.uptimeMs ?? uptime() * 1000) + ageMsMin;
     if (!isOlderThanBoot && !isProvenWithoutWriters(fd)) return noop;
     return (digest) => {
-      const { row, tag } = placeOf(file);
+      const { row, tag } = slotOf(file);
       const entry = Buffer.from(digest + checksumOf(file, digest) + tag.toString(16).padStart(8, "0"), "hex");
       if (this.#unsaved.push({ row, entry }) >= unsavedMax) this.close();
     };
@@ -170,7 +170,7 @@ function offsetOf(tag: number, rows: Buffer, start = 0): number | undefined {
   return undefined;
 }
 
-function placeOf({ device, inode }: FileStamp): { readonly row: number; readonly tag: number } {
+function slotOf({ device, inode }: FileStamp): { readonly row: number; readonly tag: number } {
   const key = inode + (device % rowCount) * 2 ** 32;
   return { row: key % rowCount, tag: 1 + (Math.floor(key / rowCount) % (2 ** 32 - 1)) };
 }

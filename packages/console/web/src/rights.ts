@@ -14,11 +14,11 @@ export const bucketRights = ["read", "write", "delete", "list", "admin", "purge"
 /** The real bucket of each snapshot that has been opened, by the name that the snapshot is read as. */
 export const snapshotSources = new Map<string, string>();
 
-/** @param place omit `path` to ask about the whole bucket */
-export function may(rights: Right | readonly Right[], place: { bucket: string; path?: string }): boolean {
-  const source = snapshotSources.get(place.bucket);
+/** @param target omit `path` to ask about the whole bucket */
+export function may(rights: Right | readonly Right[], target: { bucket: string; path?: string }): boolean {
+  const source = snapshotSources.get(target.bucket);
   if (source && [rights].flat().some((right) => right !== "read" && right !== "list")) return false;
-  const [bucket, path] = [source ?? place.bucket, place.path ?? ""];
+  const [bucket, path] = [source ?? target.bucket, target.path ?? ""];
   const rules = ownKey()?.rules.filter((rule) => [bucket, "*"].includes(rule.bucket) && path.startsWith(rule.prefix));
   return [rights].flat().every((right) => rules?.some((rule) => rule.rights.includes(right)) ?? true);
 }

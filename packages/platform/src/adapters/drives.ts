@@ -25,7 +25,7 @@ const noteMode = 0o1600;
 const linksMax = 40;
 
 /** The directories for the notes. All are read. */
-export interface NotePlaces {
+export interface NoteDirectories {
   /** Each of these gets every note, since any may be read-only, or gone with a container. */
   readonly usual: readonly string[];
   /** Gets a note too, unless one of the others has taken it and cannot be missing. */
@@ -52,12 +52,12 @@ interface Note {
 export class Drives {
   readonly mounts = parseMounts(textOf("/proc/self/mountinfo"));
   readonly #fstab = parseFstab(textOf("/etc/fstab"), this.mounts);
-  readonly #places: NotePlaces;
+  readonly #noteDirectories: NoteDirectories;
   readonly #notes: readonly Note[];
 
-  constructor(places: NotePlaces = placesOfServers()) {
-    this.#places = places;
-    this.#notes = [...places.usual, places.spare ?? []].flat().flatMap(notesIn);
+  constructor(noteDirectories: NoteDirectories = directoriesOfServers()) {
+    this.#noteDirectories = noteDirectories;
+    this.#notes = [...noteDirectories.usual, noteDirectories.spare ?? []].flat().flatMap(notesIn);
   }
 
   /** The drive that the path should be on, if that is not mounted. */
@@ -87,7 +87,7 @@ export class Drives {
   async remember(path: string): Promise<boolean> {
     const drive = driveOf(path, this.mounts);
     if (!drive || neverMissing.has(drive.point)) return true;
-    const { usual, spare } = this.#places;
+    const { usual, spare } = this.#noteDirectories;
     const written = await Promise.all(usual.map((directory) => this.#write(drive, directory)));
     const taken = await Promise.all(usual.filter((_, index) => written[index]).map(realPathOf));
     // A home can be on the same pool of drives as the data.
@@ -135,7 +135,7 @@ function follow(path: string, linksLeft: number): Promise<string> {
  * Our units may write only to their data and to `$LOGS_DIRECTORY`. The image's volumes are writable in a read-only
  * container, and Compose hands them on to the next one. At MinIO's path, though, there may be another program's files.
  */
-function placesOfServers(): NotePlaces {
+function directoriesOfServers(): NoteDirectories {
   const { XDG_STATE_HOME, HOME, LOGS_DIRECTORY, [imageVolumesVariable]: volumes = "" } = process.env;
   const name = `.quorumfs-drives-${process.getuid?.()}`;
   const state = XDG_STATE_HOME || (HOME && join(HOME, ".local", "state"));

@@ -7,7 +7,7 @@ import { assert } from "@quorumfs/core";
 
 export class PageFile<Page> {
   readonly #handle: FileHandle;
-  readonly #places: { readonly offset: number; readonly length: number }[] = [];
+  readonly #spans: { readonly offset: number; readonly length: number }[] = [];
   #size = 0;
 
   private constructor(handle: FileHandle) {
@@ -24,12 +24,12 @@ export class PageFile<Page> {
   async add(page: Page): Promise<void> {
     const bytes = Buffer.from(JSON.stringify(page));
     await this.#handle.appendFile(bytes);
-    this.#places.push({ offset: this.#size, length: bytes.length });
+    this.#spans.push({ offset: this.#size, length: bytes.length });
     this.#size += bytes.length;
   }
 
   async *lastToFirst(): AsyncGenerator<Page> {
-    for (const { offset, length } of this.#places.toReversed()) {
+    for (const { offset, length } of this.#spans.toReversed()) {
       const { buffer, bytesRead } = await this.#handle.read(Buffer.alloc(length), 0, length, offset);
       assert(bytesRead === length, "a page is read as it was written");
       yield JSON.parse(buffer.toString()) as Page;

@@ -11,15 +11,15 @@ import { gunzipSync } from "node:zlib";
 /** As differences to the previous span of its row. Line 0 is code of a library. */
 type Span = readonly [firstColumn: number, source: number, line: number];
 
-/** An error may repeat with every request. Far more than the places at which one process fails. */
-const placesMax = 1000;
-const places = new Map<string, string>();
+/** An error may repeat with every request. Far more than the positions at which one process fails. */
+const positionsMax = 1000;
+const positions = new Map<string, string>();
 
 export function withSourceLines(stack: string): string {
-  return stack.replace(/(?<=[ (])(file:[^\s(]+\.js):(\d+):(\d+)(?=\)?$)/gm, (place, url: string, line, column) => {
-    if (!places.has(place) && places.size < placesMax)
-      places.set(place, lookUp(url, Number(line), Number(column)) ?? place);
-    return places.get(place) ?? place;
+  return stack.replace(/(?<=[ (])(file:[^\s(]+\.js):(\d+):(\d+)(?=\)?$)/gm, (position, url: string, line, column) => {
+    if (!positions.has(position) && positions.size < positionsMax)
+      positions.set(position, lookUp(url, Number(line), Number(column)) ?? position);
+    return positions.get(position) ?? position;
   });
 }
 
