@@ -52,7 +52,7 @@ export class Attempt implements WaitingRequest {
     this.#owner = owner;
     target.recordSent(this, nowMs);
     // The lane fills in `id`.
-    this.#cancelCall = target.session.call(
+    this.#cancelCall = target.lane.call(
       {
         id: 0,
         timeoutMs: Math.ceil(timeoutMs * coordinatorTimeoutShare),
@@ -112,9 +112,9 @@ export class Attempt implements WaitingRequest {
 
   /** Cancels it, and returns the error to go on with. @param reason completes a sentence that begins with the node */
   abandon(reason: string): QuorumError {
-    const { id, address, session } = this.target;
+    const { id, address, lane } = this.target;
     // A request that is still waiting for a connection was not sent.
-    const details = { mayHaveRun: session.up };
+    const details = { mayHaveRun: lane.up };
     this.cancel();
     return new QuorumError({ code: "unavailable", message: `DataNode ${id} at ${address} ${reason}`, details });
   }

@@ -5,7 +5,7 @@ import { BulkPeer } from "./bulk-peer.js";
 import { NodeRoute, type Relay } from "./node-route.js";
 import { Outages, type OutagesOptions } from "./outages.js";
 import { PartitionFloors } from "./partition-floors.js";
-import { Session } from "./session.js";
+import { NodeLane } from "./node-lane.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { type Rank, worstRank, Target } from "./target.js";
 import { pinnedOperationsMax, WritePin } from "./write-pin.js";
@@ -67,7 +67,7 @@ export class DataNodes {
       // A node without a certificate is reached in plaintext.
       const server = certificateId === "" ? undefined : ({ role: "datanode", id: certificateId } as const);
       const identity = new Map([["quorumfs-cluster", view.clusterId]]);
-      const session = new Session({
+      const lane = new NodeLane({
         ...this.#options,
         network,
         peer: `DataNode ${id} at ${address}`,
@@ -79,7 +79,7 @@ export class DataNodes {
       });
       const bulk = new BulkPeer({ network, id, address, identity, server });
       const target: Target = new Target(node, {
-        session,
+        lane,
         bulk,
         clock,
         peerLatency: (kind, self, nowMs) => this.#lowestOtherLatency(kind, self, nowMs),
@@ -158,7 +158,7 @@ export class DataNodes {
     const node = this.pin.nodeAt(nowMs);
     if (node === undefined || !replicas.includes(node)) return undefined;
     const target = this.#targets.get(node);
-    return canBePinned(target, nowMs) && target.session.pending < pinnedOperationsMax ? target : undefined;
+    return canBePinned(target, nowMs) && target.lane.pending < pinnedOperationsMax ? target : undefined;
   }
 
   /** Whether an untried node is healthy and not overloaded. */
@@ -183,7 +183,7 @@ export class DataNodes {
     const pinned = this.pickPinned(replicas, nowMs);
     if (pinned && !tried.includes(pinned.id)) return pinned;
     const last = this.#lastReader;
-    const mayJoinFrame = last?.session.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
+    const mayJoinFrame = last?.lane.isFillingFrame && replicas.includes(last.id) && !tried.includes(last.id);
     if (!mayJoinFrame || last.rank(nowMs) > 0) this.#lastReader = this.pickByLoad(replicas, tried, nowMs);
     return this.#lastReader;
   }
@@ -240,5 +240,5 @@ export class DataNodes {
 }
 
 function canBePinned(target: Target | undefined, nowMs: number): target is Target {
-  return target?.session.up === true && target.rank(nowMs) === 0;
+  return target?.lane.up === true && target.rank(nowMs) === 0;
 }

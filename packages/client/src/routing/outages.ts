@@ -36,7 +36,7 @@ export interface OutagesOptions {
   readonly failFast: boolean;
   /** Whether a SuperNode keeps the view up to date. */
   readonly isViewLive: () => boolean;
-  readonly target: (id: number) => Pick<Target, "session" | "isFailing"> | undefined;
+  readonly target: (id: number) => Pick<Target, "lane" | "isFailing"> | undefined;
 }
 
 interface Outage {
@@ -82,17 +82,17 @@ export class Outages {
     const target = this.#options.target(id);
     if (!outage || !target) return false;
     if (target.isFailing || hasFailed(id)) return true;
-    if (target.session.up) return false;
+    if (target.lane.up) return false;
     const nowMs = this.#options.clock.nowMs();
     outage.probedAtMs ??= nowMs;
-    target.session.open();
+    target.lane.open();
     return nowMs - outage.probedAtMs >= connectMs;
   }
 
   /** The nodes that are gone, or will be unless they accept a connection. A request sent there would only wait. */
   unconnected(timeoutMs: number): readonly number[] {
     const { target } = this.#options;
-    return [...this.#outages.keys()].filter((id) => this.#lastingOutage(id, timeoutMs) && !target(id)?.session.up);
+    return [...this.#outages.keys()].filter((id) => this.#lastingOutage(id, timeoutMs) && !target(id)?.lane.up);
   }
 
   #lastingOutage(id: number, timeoutMs: number): Outage | undefined {

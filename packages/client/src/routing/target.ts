@@ -5,7 +5,7 @@ import { LateRequestDetector, WaitingList } from "./waiting-list.js";
 import { Latency } from "./latency.js";
 import type { TimedKind } from "./outlier-detector.js";
 import { OutlierEjection } from "./outlier-ejection.js";
-import type { Session } from "./session.js";
+import type { NodeLane } from "./node-lane.js";
 
 // A hung node answers the probe when it recovers. If the probe is lost, another follows after this timeout.
 const probeTimeoutMs = 5000;
@@ -60,7 +60,7 @@ export class Target {
   readonly id: number;
   readonly address: string;
   readonly certificateId: string;
-  readonly session: Session;
+  readonly lane: NodeLane;
   readonly bulk: BulkPeer;
   readonly latency = { read: new Latency(), write: new Latency(), list: new Latency(listSilenceMinMs) };
   readonly #clock: Clock;
@@ -93,7 +93,7 @@ export class Target {
   constructor(
     node: Node,
     deps: {
-      readonly session: Session;
+      readonly lane: NodeLane;
       readonly bulk: BulkPeer;
       readonly clock: Clock;
       readonly peerLatency: PeerLatency;
@@ -103,7 +103,7 @@ export class Target {
     this.id = node.id;
     this.address = node.address;
     this.certificateId = node.certificateId;
-    this.session = deps.session;
+    this.lane = deps.lane;
     this.bulk = deps.bulk;
     const { clock, peerLatency } = deps;
     this.#ejection = new OutlierEjection({
@@ -163,7 +163,7 @@ export class Target {
     return this.#isFailing;
   }
 
-  /** Whether the SuperNode reports it as up, but this client has never had a session with it. */
+  /** Whether the SuperNode reports it as up, but this client has never had a lane to it. */
   get isUpButUnreached(): boolean {
     return this.#reportedTier === 0 && !this.#hasConnected;
   }
@@ -280,9 +280,9 @@ export class Target {
    * lane reconnects and reports it.
    */
   #sendProbe(done: (error: QuorumError | undefined) => void): boolean {
-    if (this.#closed || !this.session.up) return false;
+    if (this.#closed || !this.lane.up) return false;
     const sentAtMs = this.#clock.nowMs();
-    this.session.call(FileRequest.fromPartial({}), { timeoutMs: probeTimeoutMs }, (error, response) => {
+    this.lane.call(FileRequest.fromPartial({}), { timeoutMs: probeTimeoutMs }, (error, response) => {
       if (response?.lastWriteAgoMs !== undefined) this.#recordWriteAt(sentAtMs - response.lastWriteAgoMs);
       done(error);
     });
@@ -322,7 +322,7 @@ export class Target {
     });
   }
 
-  /** The session has connected or disconnected. */
+  /** The lane has connected or disconnected. */
   connectionChanged(up: boolean): void {
     this.#hasConnected ||= up;
     this.#isFailing = !up;
@@ -336,7 +336,7 @@ export class Target {
     this.#lateReads.close();
     this.#lateWrites.close();
     this.#cancelProbe?.();
-    this.session.close();
+    this.lane.close();
     this.bulk.close();
   }
 }

@@ -9,7 +9,7 @@ beforeEach(async () => {
   cluster = new FakeCluster();
   cluster.react = (_node, request) => ({ afterMs: 2, result: resultOf(request) });
   client = await cluster.connect();
-  // Opens the sessions.
+  // Opens the lanes.
   await nodesAsked(30);
 });
 afterEach(() => client.close());

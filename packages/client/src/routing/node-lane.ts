@@ -25,7 +25,7 @@ const envelopeBytes = 200;
 // frame.
 const sharedFrameMax = 32;
 
-export interface SessionOptions {
+export interface NodeLaneOptions {
   readonly peer: string;
   readonly address: string;
   readonly identity: ReadonlyMap<string, string>;
@@ -35,19 +35,19 @@ export interface SessionOptions {
   readonly random: Random;
   /**
    * For each partition, a lower bound on the versions of new files. DataNodes report these, and a mutation that carries
-   * one needs no extra attempt to learn it. Shared by the sessions of a client.
+   * one needs no extra attempt to learn it. Shared by the lanes of a client.
    */
   readonly floors: PartitionFloors;
   readonly onChange: (up: boolean) => void;
 }
 
 /** The batched request stream (`Lane`) to one DataNode; opened with the first request. */
-export class Session {
-  readonly #options: SessionOptions;
+export class NodeLane {
+  readonly #options: NodeLaneOptions;
   #channel: Channel | undefined;
   #lane: FileLane | undefined;
 
-  constructor(options: SessionOptions) {
+  constructor(options: NodeLaneOptions) {
     this.#options = options;
   }
 
