@@ -18,9 +18,9 @@ import {
 } from "@quorumfs/core";
 import type { Query } from "./database.js";
 import { FileTable, type ListedRange } from "./file-table.js";
-import { retryBackOff, type Session } from "./session.js";
+import { retryBackOff, type SyncContext } from "./context.js";
 
-export interface BucketSyncOptions extends Session {
+export interface BucketSyncOptions extends SyncContext {
   readonly bucket: BucketInfo;
   readonly partitions: number;
   /** Shared by all buckets, to bound the memory that scans take. */

@@ -5,9 +5,9 @@ import { BackOff, pause, QuorumError, refused } from "@quorumfs/core";
 import { ClusterSync } from "./cluster-sync.js";
 import type { Database } from "./database.js";
 import { openSchema, tryLock } from "./schema.js";
-import { retryBackOff, type Session } from "./session.js";
+import { retryBackOff, type SyncContext } from "./context.js";
 
-export interface CatalogOptions extends Omit<Session, "database"> {
+export interface CatalogOptions extends Omit<SyncContext, "database"> {
   readonly connectDatabase: () => Promise<Database>;
   /** Called whenever this process has become the writer, and the tables exist. */
   readonly onWriting: () => void;
@@ -28,13 +28,13 @@ export async function runCatalog(options: CatalogOptions): Promise<void> {
   const backOff = new BackOff(retryBackOff, random);
   while (!signal.aborted) {
     try {
-      return await withSession(options, async (session) => {
-        await becomeWriter(session);
-        await session.database.transaction((query) => openSchema(query, { schema: config.schema, clusterId }));
+      return await withContext(options, async (context) => {
+        await becomeWriter(context);
+        await context.database.transaction((query) => openSchema(query, { schema: config.schema, clusterId }));
         log.info("catalog.writing", { schema: config.schema });
         options.onWriting();
         backOff.reset();
-        const sync = new ClusterSync(session);
+        const sync = new ClusterSync(context);
         await (config.once ? sync.once() : sync.follow());
       });
     } catch (thrown) {
@@ -48,7 +48,7 @@ export async function runCatalog(options: CatalogOptions): Promise<void> {
 }
 
 /** @throws the reason why the connection ended, if it did; otherwise what `work` throws */
-async function withSession(options: CatalogOptions, work: (session: Session) => Promise<void>): Promise<void> {
+async function withContext(options: CatalogOptions, work: (context: SyncContext) => Promise<void>): Promise<void> {
   const database = await options.connectDatabase();
   const close = (): void => void database.close();
   options.signal.addEventListener("abort", close);
@@ -61,7 +61,7 @@ async function withSession(options: CatalogOptions, work: (session: Session) => 
   }
 }
 
-async function becomeWriter({ config, database, signal, clock, log }: Session): Promise<void> {
+async function becomeWriter({ config, database, signal, clock, log }: SyncContext): Promise<void> {
   const { schema } = config;
   if (await tryLock(database.query, schema)) return;
   if (config.once) {

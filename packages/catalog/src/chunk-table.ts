@@ -5,7 +5,7 @@
 import type { ChunkInfo, FileChunks } from "@quorumfs/client";
 import { QuorumError } from "@quorumfs/core";
 import type { Query } from "./database.js";
-import type { Session } from "./session.js";
+import type { SyncContext } from "./context.js";
 
 interface PendingFile {
   readonly bucketId: number;
@@ -17,7 +17,7 @@ const filesAtOnce = 64;
 const chunksPerInsert = 5000;
 
 /** Makes one pass over the files whose chunks are missing. @throws the first failure, once the other files are done */
-export async function fillChunks({ fs, database, signal }: Session): Promise<void> {
+export async function fillChunks({ fs, database, signal }: SyncContext): Promise<void> {
   let failure: QuorumError | undefined;
   for (let after = { bucketId: 0, path: "" }; !signal.aborted;) {
     const pending = await database.query<PendingFile>(

@@ -1,15 +1,15 @@
-/** Keeps all tables up to date for one session: follows the cluster's members and buckets, and syncs each bucket. */
+/** Keeps all tables up to date over one connection: follows the cluster's members and buckets, and syncs each bucket. */
 import type { BucketInfo } from "@quorumfs/client";
 import { pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { BucketSync } from "./bucket-sync.js";
 import { fillChunks } from "./chunk-table.js";
 import { storeBuckets, storeNodes, storePartitions, storeUsage } from "./cluster-tables.js";
-import { retryBackOff, type Session } from "./session.js";
+import { retryBackOff, type SyncContext } from "./context.js";
 
 const refreshMs = 1000;
 
 export class ClusterSync {
-  readonly #session: Session;
+  readonly #context: SyncContext;
   readonly #scans = new Semaphore({ unitsMax: 1 });
   /** The sync of each bucket, by bucket id. */
   readonly #runningSyncs = new Map<number, { readonly stop: AbortController; readonly ended: Promise<void> }>();
@@ -17,39 +17,39 @@ export class ClusterSync {
   #layoutNumber: number | undefined;
   #partitionCount = 0;
 
-  constructor(session: Session) {
-    this.#session = session;
+  constructor(context: SyncContext) {
+    this.#context = context;
   }
 
   /** Brings everything up to date. @throws QuorumError at the first failure; at the end for lost files */
   async once(): Promise<void> {
-    const { config, database, signal } = this.#session;
+    const { config, database, signal } = this.#context;
     const buckets = await this.#refresh();
     for (const bucket of buckets) {
       await this.#syncBucket(bucket, signal);
       // After each bucket, because usage is recorded only for buckets that caught up within the last minute.
       await storeUsage(database.query);
     }
-    if (config.chunks) await fillChunks(this.#session);
+    if (config.chunks) await fillChunks(this.#context);
     const losses = await database.query<{ loss: string }>("SELECT loss FROM progress WHERE loss IS NOT NULL");
     if (losses.length > 0)
       throw new QuorumError({ code: "corrupt", message: losses.map(({ loss }) => loss).join("\n") });
   }
 
-  /** Runs until the session ends. Never throws. */
+  /** Runs until the connection ends. Never throws. */
   async follow(): Promise<void> {
-    const { config, database } = this.#session;
+    const { config, database } = this.#context;
     await Promise.all([
       this.#repeat("cluster", async () => this.#startNewSyncs(await this.#refresh())),
       this.#repeat("usage", () => storeUsage(database.query)),
-      ...(config.chunks ? [this.#repeat("chunks", () => fillChunks(this.#session))] : []),
+      ...(config.chunks ? [this.#repeat("chunks", () => fillChunks(this.#context))] : []),
     ]);
     await this.#stopSyncsExcept([]);
   }
 
   /** Stores nodes, partitions and buckets, and stops the syncs of buckets that are gone. @returns those to sync */
   async #refresh(): Promise<readonly BucketInfo[]> {
-    const { config, fs, database, signal } = this.#session;
+    const { config, fs, database, signal } = this.#context;
     const { nodes, layout } = await fs.status({ signal });
     const partitions = layout === this.#layoutNumber ? undefined : await fs.layout.partitions({ signal });
     const hasBucketFilter = config.buckets.length > 0;
@@ -85,7 +85,7 @@ export class ClusterSync {
 
   #syncBucket(bucket: BucketInfo, signal: AbortSignal): Promise<void> {
     return new BucketSync({
-      ...this.#session,
+      ...this.#context,
       signal,
       bucket,
       partitions: this.#partitionCount,
@@ -94,7 +94,7 @@ export class ClusterSync {
   }
 
   async #repeat(task: string, work: () => Promise<void>): Promise<void> {
-    const { signal, clock, log } = this.#session;
+    const { signal, clock, log } = this.#context;
     while (!signal.aborted) {
       try {
         await work();

@@ -4,7 +4,7 @@ import type { CatalogConfig } from "./config.js";
 import type { Database } from "./database.js";
 
 /** What all parts of the catalog share for the lifetime of one PostgreSQL connection. */
-export interface Session {
+export interface SyncContext {
   readonly config: CatalogConfig;
   readonly fs: QuorumFs;
   readonly database: Database;
