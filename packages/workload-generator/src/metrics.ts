@@ -8,13 +8,13 @@ import {
 } from "@quorumfs/service/metrics";
 import type { WorkloadConfig } from "./config.js";
 import type { LiveSnapshot } from "./measure/live-counts.js";
-import type { SessionProgress } from "./run/session.js";
+import type { RunnerProgress } from "./run/runner.js";
 
 /** What a scrape reads from a run. */
 export interface WorkloadSources {
   readonly config: Pick<WorkloadConfig, "mode" | "distribution" | "concurrency" | "ratePerSecond">;
   readonly live: LiveSnapshot;
-  readonly progress: SessionProgress;
+  readonly progress: RunnerProgress;
 }
 
 /** Declares all metrics. @param sources returns undefined until there is a run */

@@ -2,7 +2,7 @@ import type { Clock } from "@quorumfs/core";
 import { Presets, SingleBar } from "cli-progress";
 import type { WorkloadConfig } from "../config.js";
 import { formatCount, formatSeconds } from "../report/figures.js";
-import type { SessionProgress } from "../run/session.js";
+import type { RunnerProgress } from "../run/runner.js";
 
 const barIntervalMs = 100;
 const lineIntervalMs = 2_000;
@@ -10,7 +10,7 @@ const lineIntervalMs = 2_000;
 const jsonIntervalMs = 500;
 
 interface View {
-  show(progress: SessionProgress): void;
+  show(progress: RunnerProgress): void;
   close(): void;
 }
 
@@ -22,7 +22,7 @@ interface View {
  */
 export function showProgress(options: {
   config: WorkloadConfig;
-  progress: () => SessionProgress & { readonly runId: string };
+  progress: () => RunnerProgress & { readonly runId: string };
   clock: Clock;
 }): () => void {
   const { progress, clock } = options;
@@ -39,7 +39,7 @@ export function showProgress(options: {
   };
 }
 
-function viewFor(options: { config: WorkloadConfig; progress: () => SessionProgress; clock: Clock }): {
+function viewFor(options: { config: WorkloadConfig; progress: () => RunnerProgress; clock: Clock }): {
   view: View | undefined;
   intervalMs: number;
 } {
@@ -59,7 +59,7 @@ function viewFor(options: { config: WorkloadConfig; progress: () => SessionProgr
 /** Operations per second since the last update. */
 class RateMeter {
   readonly #clock: Clock;
-  #phase: SessionProgress["phase"] | undefined;
+  #phase: RunnerProgress["phase"] | undefined;
   #lastUpdateMs = 0;
   #lastDoneCount = 0;
   startedMs = 0;
@@ -69,7 +69,7 @@ class RateMeter {
   }
 
   /** `isNewPhase` is true for the first update of a phase. */
-  update({ phase, done }: SessionProgress): { isNewPhase: boolean; perSecond: number; elapsedMs: number } {
+  update({ phase, done }: RunnerProgress): { isNewPhase: boolean; perSecond: number; elapsedMs: number } {
     const nowMs = this.#clock.nowMs();
     const isNewPhase = phase !== this.#phase;
     if (isNewPhase) this.startedMs = nowMs;
@@ -88,7 +88,7 @@ class LineView implements View {
     this.#meter = new RateMeter(clock);
   }
 
-  show(progress: SessionProgress): void {
+  show(progress: RunnerProgress): void {
     const { isNewPhase, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
     const rateText = isNewPhase ? "" : `, ${formatCount(perSecond)}/s`;
@@ -107,14 +107,14 @@ class LineView implements View {
 /** One object per line: `runId`, `phase`, `done`, `failed`, `perSecond` and `elapsedMs`. The figures are per phase. */
 class JsonView implements View {
   readonly #meter: RateMeter;
-  readonly #progress: () => SessionProgress;
+  readonly #progress: () => RunnerProgress;
 
-  constructor(clock: Clock, progress: () => SessionProgress) {
+  constructor(clock: Clock, progress: () => RunnerProgress) {
     this.#meter = new RateMeter(clock);
     this.#progress = progress;
   }
 
-  show(progress: SessionProgress): void {
+  show(progress: RunnerProgress): void {
     const { perSecond, elapsedMs } = this.#meter.update(progress);
     process.stderr.write(`${JSON.stringify({ ...progress, perSecond, elapsedMs })}\n`);
   }
@@ -135,7 +135,7 @@ class BarView implements View {
     this.#meter = new RateMeter(clock);
   }
 
-  show(progress: SessionProgress): void {
+  show(progress: RunnerProgress): void {
     const { isNewPhase, perSecond, elapsedMs } = this.#meter.update(progress);
     const { phase, done, failed } = progress;
     const { files, operations, durationMs } = this.#config;

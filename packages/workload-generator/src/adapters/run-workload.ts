@@ -14,9 +14,9 @@ import { FileSpace } from "../run/file-space.js";
 import type { Share } from "../run/share.js";
 import { Workload, type WorkloadResult } from "../run/workload.js";
 import { connectTarget } from "./connect-target.js";
-import { ForkedSession } from "./forked-session.js";
+import { ForkedRunner } from "./forked-runner.js";
 import { keptVersionsOf, purgeAll, requireDeletable } from "./kept-versions.js";
-import { localSession } from "./local-session.js";
+import { localRunner } from "./local-runner.js";
 import { machineClock } from "./machine-clock.js";
 import { showProgress } from "./progress-display.js";
 import { requireWritable, writePage } from "./write-page.js";
@@ -95,7 +95,7 @@ export async function measure(
     version,
     clock,
     startedAt: new Date(clock.wallMs()).toISOString(),
-    sessions: shares.map((share) => (config.processes === 1 ? localSession(share) : new ForkedSession(share))),
+    runners: shares.map((share) => (config.processes === 1 ? localRunner(share) : new ForkedRunner(share))),
   });
   const metricsServer = config.metrics && startMetricsServer(config, workload, version);
   const hideProgress = showProgress({ config, progress: () => ({ ...workload.progress, runId }), clock });

@@ -1,15 +1,15 @@
-/** The entry point of a worker process, which runs one session for its parent and exits with it. */
+/** The entry point of a worker process, which runs one runner for its parent and exits with it. */
 import { assert, QuorumError } from "@quorumfs/core";
 import type { FromWorker, ToWorker } from "../processes/messages.js";
-import type { LocalSession } from "../run/local-session.js";
-import type { Session, SessionResult } from "../run/session.js";
-import { localSession } from "./local-session.js";
+import type { LocalRunner } from "../run/local-runner.js";
+import type { Runner, RunnerResult } from "../run/runner.js";
+import { localRunner } from "./local-runner.js";
 
 const progressIntervalMs = 200;
 /** Operations per message: about 500 KB, so that progress messages are not held up. */
 const operationsPerMessage = 5_000;
 
-let session: LocalSession | undefined;
+let runner: LocalRunner | undefined;
 let progressTimer: NodeJS.Timeout | undefined;
 
 process.on("message", (message: ToWorker) => {
@@ -25,35 +25,35 @@ process.on("SIGINT", () => undefined);
 async function handle(message: ToWorker): Promise<void> {
   switch (message.kind) {
     case "prepare":
-      session = localSession(message.share);
-      reportProgress(session);
-      await session.prepare();
+      runner = localRunner(message.share);
+      reportProgress(runner);
+      await runner.prepare();
       send({ kind: "prepared" });
       break;
     case "run":
-      assert(session !== undefined, "run comes after prepare");
-      await finish(await session.run());
+      assert(runner !== undefined, "run comes after prepare");
+      await finish(await runner.run());
       break;
     case "stop":
-      session?.stop();
+      runner?.stop();
       break;
   }
 }
 
-function reportProgress(source: Session): void {
+function reportProgress(source: Runner): void {
   progressTimer = setInterval(
     () => send({ kind: "progress", progress: source.progress, live: source.live }),
     progressIntervalMs,
   );
 }
 
-async function finish({ history, ...result }: SessionResult): Promise<void> {
+async function finish({ history, ...result }: RunnerResult): Promise<void> {
   clearInterval(progressTimer);
   for (let offset = 0; offset < history.length; offset += operationsPerMessage) {
     send({ kind: "history", operations: history.slice(offset, offset + operationsPerMessage) });
   }
   send({ kind: "done", result });
-  await session?.close();
+  await runner?.close();
 }
 
 function send(message: FromWorker): void {

@@ -6,14 +6,14 @@ import { addSnapshots, type LiveSnapshot } from "../measure/live-counts.js";
 import { Measurements } from "../measure/measurements.js";
 import { type Plot, plotsOf } from "../report/plots.js";
 import { groupLatencies, makeReport, type Report, type Verification } from "../report/report.js";
-import type { Session, SessionProgress } from "./session.js";
+import type { Runner, RunnerProgress } from "./runner.js";
 
 export interface WorkloadOptions {
   readonly config: WorkloadConfig;
   readonly runId: string;
   readonly version: string;
   /** One for each process. */
-  readonly sessions: readonly Session[];
+  readonly runners: readonly Runner[];
   readonly clock: Clock;
   /** The start time in ISO 8601, for display. */
   readonly startedAt: string;
@@ -24,7 +24,7 @@ export interface WorkloadResult {
   readonly plots: readonly Plot[];
 }
 
-/** A whole run: all sessions prepare, then all run, then their results are merged and checked. */
+/** A whole run: all runners prepare, then all run, then their results are merged and checked. */
 export class Workload {
   readonly #options: WorkloadOptions;
   #stopped = false;
@@ -35,14 +35,14 @@ export class Workload {
 
   /**
    * @returns undefined if it was stopped before it ran
-   * @throws QuorumError if a session could not connect or write its files
+   * @throws QuorumError if a runner could not connect or write its files
    */
   async run(): Promise<WorkloadResult | undefined> {
-    const { config, sessions, clock, runId, version, startedAt } = this.#options;
+    const { config, runners, clock, runId, version, startedAt } = this.#options;
     try {
-      await Promise.all(sessions.map((session) => session.prepare()));
+      await Promise.all(runners.map((runner) => runner.prepare()));
       if (this.#stopped) return undefined;
-      const results = await Promise.all(sessions.map((session) => session.run()));
+      const results = await Promise.all(runners.map((runner) => runner.run()));
       const measurements = Measurements.merge(results.map((result) => result.measurements));
       const history = results.flatMap((result) => result.history);
       const verification = config.verify ? verify(history, clock) : undefined;
@@ -60,28 +60,28 @@ export class Workload {
       const points = measurements.series.points(measurements.endedMs);
       return { report, plots: plotsOf(points, groupLatencies(measurements)) };
     } finally {
-      await Promise.all(sessions.map((session) => session.close()));
+      await Promise.all(runners.map((runner) => runner.close()));
     }
   }
 
   /** Ends the run early; `run` then returns the results so far. Idempotent. */
   stop(): void {
     this.#stopped = true;
-    for (const session of this.#options.sessions) session.stop();
+    for (const runner of this.#options.runners) runner.stop();
   }
 
   get live(): LiveSnapshot {
-    return addSnapshots(this.#options.sessions.map(({ live }) => live));
+    return addSnapshots(this.#options.runners.map(({ live }) => live));
   }
 
-  get progress(): SessionProgress {
-    const allSessions = this.#options.sessions.map(({ progress }) => progress);
-    const preparing = allSessions.filter(({ phase }) => phase === "preparing");
-    const sessionsInPhase = preparing.length > 0 ? preparing : allSessions;
+  get progress(): RunnerProgress {
+    const allRunners = this.#options.runners.map(({ progress }) => progress);
+    const preparing = allRunners.filter(({ phase }) => phase === "preparing");
+    const runnersInPhase = preparing.length > 0 ? preparing : allRunners;
     return {
       phase: preparing.length > 0 ? "preparing" : "running",
-      done: sessionsInPhase.reduce((sum, { done }) => sum + done, 0),
-      failed: sessionsInPhase.reduce((sum, { failed }) => sum + failed, 0),
+      done: runnersInPhase.reduce((sum, { done }) => sum + done, 0),
+      failed: runnersInPhase.reduce((sum, { failed }) => sum + failed, 0),
     };
   }
 }

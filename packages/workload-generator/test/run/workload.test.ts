@@ -4,7 +4,7 @@ import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { type SettingValues, workloadConfig } from "../../src/config.js";
 import { cleanUp } from "../../src/run/clean-up.js";
 import { FileSpace } from "../../src/run/file-space.js";
-import { LocalSession } from "../../src/run/local-session.js";
+import { LocalRunner } from "../../src/run/local-runner.js";
 import { Workload, type WorkloadResult } from "../../src/run/workload.js";
 import { MemoryTarget, type Fault } from "./memory-target.js";
 
@@ -32,11 +32,11 @@ function setUp(changed: Partial<SettingValues>, fault?: (operation: string, name
   const clock = new VirtualClock();
   const target = new MemoryTarget(clock, fault);
   const config = workloadConfig({ ...flags, ...changed }, 7);
-  const sessions = Array.from({ length: config.processes }, (_, process) => {
-    return new LocalSession({ share: { config, runId: "0badcafe", process }, connect: async () => target, clock });
+  const runners = Array.from({ length: config.processes }, (_, process) => {
+    return new LocalRunner({ share: { config, runId: "0badcafe", process }, connect: async () => target, clock });
   });
   const startedAt = "2026-01-01T00:00:00Z";
-  const workload = new Workload({ config, runId: "0badcafe", version: "0", clock, startedAt, sessions });
+  const workload = new Workload({ config, runId: "0badcafe", version: "0", clock, startedAt, runners });
   return { clock, target, workload };
 }
 

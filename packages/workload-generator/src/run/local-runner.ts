@@ -12,23 +12,23 @@ import { type Drive, drive } from "./drive.js";
 import { Executor, KnownFiles } from "./executor.js";
 import { FileSpace } from "./file-space.js";
 import { Recorder } from "./recorder.js";
-import type { Session, SessionProgress, SessionResult } from "./session.js";
+import type { Runner, RunnerProgress, RunnerResult } from "./runner.js";
 import { concurrencyOf, operationsOf, rateOf, type Share } from "./share.js";
 import type { Target } from "./target.js";
 
 /** Concurrent writes while preparing files: enough to fill every batch. */
 const prepareConcurrency = 256;
 
-export interface LocalSessionOptions {
+export interface LocalRunnerOptions {
   readonly share: Share;
   readonly connect: () => Promise<Target & AsyncDisposable>;
   /** A machine-wide clock, because the histories of several processes are merged. */
   readonly clock: Clock;
 }
 
-/** A session in this process. */
-export class LocalSession implements Session {
-  readonly #options: LocalSessionOptions;
+/** A runner in this process. */
+export class LocalRunner implements Runner {
+  readonly #options: LocalRunnerOptions;
   readonly #files: FileSpace;
   readonly #recorder: Recorder | undefined;
   readonly #knownFiles = new KnownFiles();
@@ -40,7 +40,7 @@ export class LocalSession implements Session {
   #measurements: Measurements | undefined;
   readonly #liveCounts = new LiveCounts();
 
-  constructor(options: LocalSessionOptions) {
+  constructor(options: LocalRunnerOptions) {
     this.#options = options;
     const { config, runId, process } = options.share;
     this.#files = new FileSpace({ bucket: config.bucket, runId, files: config.files });
@@ -102,7 +102,7 @@ export class LocalSession implements Session {
     });
   }
 
-  async run(): Promise<SessionResult> {
+  async run(): Promise<RunnerResult> {
     const { share, clock } = this.#options;
     const { config } = share;
     const executor = this.#executor;
@@ -150,7 +150,7 @@ export class LocalSession implements Session {
     this.#options.clock.after(this.#options.share.config.stopGraceMs, () => void this.close());
   }
 
-  get progress(): SessionProgress {
+  get progress(): RunnerProgress {
     const measurements = this.#measurements;
     if (!measurements) return { phase: "preparing", done: this.#filesPrepared, failed: 0 };
     return { phase: "running", done: measurements.answered + measurements.failed, failed: measurements.failed };

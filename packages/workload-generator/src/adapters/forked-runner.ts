@@ -3,18 +3,18 @@ import { errorCodes, QuorumError } from "@quorumfs/core";
 import type { Operation } from "../history/operation.js";
 import type { LiveSnapshot } from "../measure/live-counts.js";
 import type { FromWorker, ToWorker } from "../processes/messages.js";
-import type { Session, SessionProgress, SessionResult } from "../run/session.js";
+import type { Runner, RunnerProgress, RunnerResult } from "../run/runner.js";
 import type { Share } from "../run/share.js";
 
-/** A session in a child process. */
-export class ForkedSession implements Session {
+/** A runner in a child process. */
+export class ForkedRunner implements Runner {
   readonly #share: Share;
   readonly #child: ChildProcess;
   readonly #history: Operation[] = [];
   /** The pending request; there is at most one. */
   #pendingRequest: { resolve: (message: FromWorker) => void; reject: (error: QuorumError) => void } | undefined;
   #failure: QuorumError | undefined;
-  progress: SessionProgress = { phase: "preparing", done: 0, failed: 0 };
+  progress: RunnerProgress = { phase: "preparing", done: 0, failed: 0 };
   live: LiveSnapshot = { kinds: [], bytes: 0, inFlight: 0 };
 
   constructor(share: Share) {
@@ -33,7 +33,7 @@ export class ForkedSession implements Session {
     await this.#request({ kind: "prepare", share: this.#share });
   }
 
-  async run(): Promise<SessionResult> {
+  async run(): Promise<RunnerResult> {
     const answer = await this.#request({ kind: "run" });
     if (answer.kind === "done") return { ...answer.result, history: this.#history };
     throw new QuorumError({ code: "internal", message: `a worker process answered run with ${answer.kind}` });
