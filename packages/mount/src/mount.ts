@@ -6,10 +6,10 @@ import type { MountPoint } from "./adapters/mount-point.js";
 import { processesOf } from "./adapters/proc.js";
 import { scratchDirectory } from "./adapters/scratch-directory.js";
 import { wallDate } from "./adapters/wall-date.js";
-import { Session, type SessionOptions } from "./fuse/session.js";
+import { FuseSession, type FuseSessionOptions } from "./fuse/session.js";
 
 export interface MountOptions extends Pick<
-  SessionOptions,
+  FuseSessionOptions,
   "cluster" | "bucket" | "isSnapshot" | "isReadOnly" | "timeoutMs" | "scratchBytesMax" | "localLocks" | "clock" | "log"
 > {
   /** The directory of the bucket to show, with or without a slash at its end; empty for all of it. */
@@ -48,7 +48,7 @@ export async function startMount(options: MountOptions): Promise<Mount> {
   const scratch = scratchDirectory(stateDirectory);
   await options.attach();
   const device = new Device(point.fd, log);
-  const session = new Session({
+  const session = new FuseSession({
     ...options,
     prefix,
     asOf,

@@ -6,7 +6,7 @@ import { anyEdit, edited, fuzz } from "@quorumfs/test-support/fuzz";
 import * as fc from "fast-check";
 import { errnos } from "../src/errno.js";
 import { opcodes, readBytesMax, struct } from "../src/fuse/messages.js";
-import { Session } from "../src/fuse/session.js";
+import { FuseSession } from "../src/fuse/session.js";
 
 const [root, inode, handle] = [1n, 2n, 1n];
 const named = (head: Buffer, ...names: string[]) =>
@@ -74,7 +74,7 @@ function start() {
   const replies: Buffer[] = [];
   /** Failures that neither the request nor the cluster explains. */
   const bugs: unknown[] = [];
-  const session = new Session({
+  const session = new FuseSession({
     cluster: new Proxy(
       { ...cluster, buckets: { encryptionOf() {}, canEncrypt: () => false } },
       { get: (all, method) => all[method] ?? (() => refusal("permission_denied")) },

@@ -5,7 +5,7 @@ import { describe, expect, test } from "@jest/globals";
 import { QuorumError, silentLog } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { opcodes, struct } from "../src/fuse/messages.js";
-import { Session } from "../src/fuse/session.js";
+import { FuseSession } from "../src/fuse/session.js";
 
 const file = { version: 1, size: 5, modifiedAt: new Date(0), attributes: { mode: "100640", mtime: "12.5" } };
 
@@ -14,7 +14,7 @@ function start() {
   const waiting = new Map();
   const feed = new PassThrough({ objectMode: true });
   const expiredNames = [];
-  const session = new Session({
+  const session = new FuseSession({
     cluster: {
       buckets: { canEncrypt: () => false },
       watch: () => ({ batches: () => feed }),

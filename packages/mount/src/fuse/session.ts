@@ -30,7 +30,7 @@ export interface Channel {
   sendInBackground(queue: "names" | "pages", parts: readonly Uint8Array[]): Promise<void>;
 }
 
-export interface SessionOptions extends Omit<FileSystemOptions, "kernel"> {
+export interface FuseSessionOptions extends Omit<FileSystemOptions, "kernel"> {
   readonly channel: Channel;
   /** Lets `flock` and `fcntl` lock among the processes of this machine. Otherwise they fail. */
   readonly localLocks: boolean;
@@ -55,7 +55,7 @@ class PendingCall implements Caller {
   cancelTimer: CancelTimer | undefined;
   readonly #controller = new AbortController();
 
-  constructor({ uid, gid, pid, opcode }: Request, { clock }: SessionOptions) {
+  constructor({ uid, gid, pid, opcode }: Request, { clock }: FuseSessionOptions) {
     this.uid = uid;
     this.gid = gid;
     this.pid = pid;
@@ -74,15 +74,15 @@ class PendingCall implements Caller {
   }
 }
 
-export class Session {
-  readonly #options: SessionOptions;
+export class FuseSession {
+  readonly #options: FuseSessionOptions;
   readonly #fs: FileSystem;
   readonly #operations = new Map<number, { readonly name: string; readonly run: Operation }>();
   readonly #pending = new Map<bigint, PendingCall>();
   #canExpireNames = false;
   #isClosed = false;
 
-  constructor(options: SessionOptions) {
+  constructor(options: FuseSessionOptions) {
     const { channel } = options;
     this.#options = options;
     this.#fs = new FileSystem({
