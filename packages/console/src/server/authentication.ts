@@ -4,7 +4,7 @@ import type { Fields } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
 
 /** An authorised user's session. */
-export interface Session {
+export interface BrowserSession {
   readonly viewer: Viewer;
   readonly sharer: Sharer;
   /** It comes from a single sign-on. */
@@ -24,7 +24,7 @@ export interface Authentication {
   /** What people log in with. */
   readonly needs: "nothing" | "token" | "key";
   /** @returns undefined if the user has to log in first */
-  sessionOf(request: IncomingMessage): Session | undefined;
+  sessionOf(request: IncomingMessage): BrowserSession | undefined;
   /**
    * @returns Set-Cookie; undefined if no login is needed
    * @throws QuorumError `permission_denied`, `resource_exhausted`

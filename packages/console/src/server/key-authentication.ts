@@ -23,7 +23,7 @@ import {
 } from "@quorumfs/core";
 import { claimedClientsOf, type Fields, isEncrypted, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
-import type { Authentication, Session } from "./authentication.js";
+import type { Authentication, BrowserSession } from "./authentication.js";
 import { auditAddressOf } from "./browser.js";
 import { newCookie, readCookie } from "./cookie.js";
 import type { Logouts } from "./logouts.js";
@@ -84,7 +84,7 @@ export class KeyAuthentication implements Authentication {
     this.#shared = options.cookieKey && new SharedLogins(options.cookieKey, options);
   }
 
-  sessionOf(request: IncomingMessage): Session | undefined {
+  sessionOf(request: IncomingMessage): BrowserSession | undefined {
     const browser = this.#browserOf(request);
     return browser.forwardedFor === "" ? undefined : this.#sessions.get(readCookie(request) ?? "")?.at(browser);
   }
@@ -306,7 +306,7 @@ class CookieSession {
   }
 
   /** The session, for a request from this address. */
-  at(browser: Browser): Session {
+  at(browser: Browser): BrowserSession {
     const viewer = this.#login.viewerAt(browser);
     return {
       viewer,

@@ -8,7 +8,7 @@ import { type HttpHandler, httpStatusOf, Query, Refusal, sendError } from "@quor
 import type { NamedKeys } from "../files/named-keys.js";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
 import type { Viewer } from "../viewer.js";
-import type { Authentication, Session } from "./authentication.js";
+import type { Authentication, BrowserSession } from "./authentication.js";
 import { requireOwner } from "./owner.js";
 import type { Page } from "./page.js";
 import { sendCompressed, sendSentence, setSecurityHeaders } from "./replies.js";
@@ -101,7 +101,7 @@ async function dispatch(incoming: IncomingRequest): Promise<void> {
 
 /** Runs a handler within a session. When the session ends, its transfers and streams are cut off. */
 async function withinSession(
-  session: Session,
+  session: BrowserSession,
   { isOpen, response }: { readonly isOpen: boolean; readonly response: ServerResponse },
   runRoute: () => Promise<unknown>,
 ): Promise<unknown> {

@@ -10,7 +10,7 @@ import type { IncomingMessage } from "node:http";
 import { invalidArgument } from "@quorumfs/core";
 import { type Fields, Refusal } from "@quorumfs/service/http";
 import type { Viewer } from "../viewer.js";
-import type { Authentication, Session } from "./authentication.js";
+import type { Authentication, BrowserSession } from "./authentication.js";
 import { newCookie, readCookie } from "./cookie.js";
 
 /** Guessing 16 random characters is hopeless even at thousands of attempts per second; guessing 6 is not. */
@@ -29,7 +29,7 @@ export function checkToken(token: string): string {
 export class TokenAuthentication implements Authentication {
   readonly #tokenDigest: Buffer | undefined;
   readonly #cookie: string | undefined;
-  readonly #session: Session;
+  readonly #session: BrowserSession;
 
   /**
    * @param token undefined if no login is needed
@@ -46,7 +46,7 @@ export class TokenAuthentication implements Authentication {
     return this.#tokenDigest === undefined ? "nothing" : "token";
   }
 
-  sessionOf(request: IncomingMessage): Session | undefined {
+  sessionOf(request: IncomingMessage): BrowserSession | undefined {
     return this.#isAuthorised(request) ? this.#session : undefined;
   }
 
