@@ -1,6 +1,6 @@
 import type { Metadata } from "@grpc/grpc-js";
 import { type CallContext, type CancelSignal, CancelSource, type ProvedCaller, QuorumError } from "@quorumfs/core";
-import type { OpenSessions } from "./http2-server.js";
+import type { OpenHttp2Sessions } from "./http2-server.js";
 import { identityFromMetadata } from "./identity.js";
 
 /** The members that all kinds of grpc-js server calls share. */
@@ -14,11 +14,11 @@ interface ServerCall {
 /** The context of a grpc-js call, read only when the handler asks for it. */
 export class GrpcCallContext implements CallContext {
   readonly #call: ServerCall;
-  readonly #sessions: OpenSessions;
+  readonly #sessions: OpenHttp2Sessions;
   #identity: ReadonlyMap<string, string> | undefined;
   #signal: CancelSource | undefined;
 
-  constructor(call: ServerCall, sessions: OpenSessions) {
+  constructor(call: ServerCall, sessions: OpenHttp2Sessions) {
     this.#call = call;
     this.#sessions = sessions;
   }

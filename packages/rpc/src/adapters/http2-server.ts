@@ -7,7 +7,7 @@ import { connectionWindowBytes, headerBytesMax, streamWindowBytes } from "./limi
 export type StreamHandler = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 
 /** A server's open sessions. */
-export class OpenSessions {
+export class OpenHttp2Sessions {
   readonly #byPeer = new Map<
     string,
     { readonly session: ServerHttp2Session; readonly caller: ProvedCaller | undefined }
@@ -62,7 +62,7 @@ export function adaptHttp2Server(
   server: object,
   handlers: ReadonlyMap<string, StreamHandler>,
   loadFor: (path: string) => Promise<unknown> | undefined,
-): OpenSessions {
+): OpenHttp2Sessions {
   if (!hasExpectedInternals(server)) throw new AssertionError("this version of @grpc/grpc-js is not supported");
   const options = server.commonServerOptions;
   options.settings = {
@@ -70,7 +70,7 @@ export function adaptHttp2Server(
     initialWindowSize: streamWindowBytes,
     maxHeaderListSize: headerBytesMax,
   };
-  const sessions = new OpenSessions();
+  const sessions = new OpenHttp2Sessions();
   const create = server.createHttp2Server.bind(server);
   server.createHttp2Server = (credentials) => {
     const http2Server = create(credentials);

@@ -10,7 +10,7 @@ import { bulkProtocol } from "./bulk/bulk-stream.js";
 import { frameKinds } from "./bulk/framed-socket.js";
 import { DirectServer } from "./direct-server.js";
 import { duplexHandler } from "./duplex-route.js";
-import { adaptHttp2Server, type OpenSessions, type StreamHandler } from "./http2-server.js";
+import { adaptHttp2Server, type OpenHttp2Sessions, type StreamHandler } from "./http2-server.js";
 import { InProcessServer } from "./in-process/endpoints.js";
 import { connectionsMax, serverOptions } from "./limits.js";
 import { OwnerGate } from "./owner-gate.js";
@@ -85,7 +85,7 @@ class Acceptor {
   readonly #sockets = new Set<Socket>();
   /** The addresses of the clients that a relay has introduced, by the ends of its connections. */
   readonly #relayedClients = new Map<string, string>();
-  readonly #sessions: OpenSessions;
+  readonly #sessions: OpenHttp2Sessions;
   readonly #bulk: BulkServer;
   readonly #tlsPort: TlsPort | undefined;
   #localServer: NetServer | undefined;
@@ -95,7 +95,7 @@ class Acceptor {
 
   constructor(options: {
     readonly server: Server;
-    readonly sessions: OpenSessions;
+    readonly sessions: OpenHttp2Sessions;
     readonly bulk: BulkServer;
     readonly gate: OwnerGate;
     readonly tls: TlsSource | undefined;

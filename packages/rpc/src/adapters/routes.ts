@@ -2,7 +2,7 @@ import type { sendUnaryData, Server, ServerUnaryCall, ServerWritableStream } fro
 import type { Log, Route } from "@quorumfs/core";
 import { codecOf, Undecodable } from "./codec.js";
 import { GrpcCallContext } from "./grpc-call-context.js";
-import type { OpenSessions } from "./http2-server.js";
+import type { OpenHttp2Sessions } from "./http2-server.js";
 import { toServerError, toStatus } from "./status.js";
 
 /** The routes that grpc-js serves; duplex streams are served without it. */
@@ -12,7 +12,7 @@ type StreamCall = ServerWritableStream<unknown, unknown>;
 
 interface RouteDeps {
   readonly log: Log;
-  readonly sessions: OpenSessions;
+  readonly sessions: OpenHttp2Sessions;
 }
 
 /** Registers a route with a gRPC server. Whatever its handler throws becomes a status; nothing ends the process. */
@@ -57,7 +57,7 @@ function streamHandler(route: StreamRoute, { log, sessions }: RouteDeps) {
  * Sends what the handler yields, no faster than the caller reads, until it ends or the caller disconnects. A handler
  * that waits for events must watch its signal, since nothing else can interrupt it.
  */
-async function sendAll(route: StreamRoute, call: StreamCall, sessions: OpenSessions): Promise<void> {
+async function sendAll(route: StreamRoute, call: StreamCall, sessions: OpenHttp2Sessions): Promise<void> {
   const messages = route.handle(requireDecoded(call.request), new GrpcCallContext(call, sessions));
   for await (const message of messages) {
     if (call.cancelled) return;
