@@ -27,7 +27,7 @@ Writes and reads files through the SDK, quorumfs mount, s3fs and rclone, in turn
 
 const MiB = 1024 * 1024;
 const small = randomBytes(1024);
-const piece = randomBytes(MiB);
+const fragment = randomBytes(MiB);
 
 interface Sizes {
   readonly files: number;
@@ -199,7 +199,7 @@ async function measure(way: Way, folder: string, { files, mebibytes }: Sizes): P
     await access.mkdir(folder);
     return {
       createMs: await eachMs(`${folder}/`, (path) => access.write(path, small)),
-      writeMiBPerSecond: await rate((path, count) => access.write(path, Array<Uint8Array>(count).fill(piece))),
+      writeMiBPerSecond: await rate((path, count) => access.write(path, Array<Uint8Array>(count).fill(fragment))),
     };
   };
   const written = await write();

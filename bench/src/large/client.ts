@@ -43,7 +43,7 @@ async function perform(task: Task): Promise<TaskDone> {
       return timed(task.names, bytes, task.inFlight, async (name) => {
         const { body } = await connected.read(name);
         let got = 0;
-        for await (const piece of body) got += piece.byteLength;
+        for await (const fragment of body) got += fragment.byteLength;
         if (got !== bytes) throw new Error(`${name}: got ${got} of ${bytes} bytes`);
       });
     case "delete":

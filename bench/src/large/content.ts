@@ -1,4 +1,4 @@
-const pieceBytes = 256 * 1024;
+const fragmentBytes = 256 * 1024;
 const sourceBytes = 16 * 1024 * 1024;
 // The golden ratio's bits: its multiples modulo 2^32 cover every number once and look random.
 const factor = 0x9e37_79b1;
@@ -13,9 +13,9 @@ export function prepareContent(): void {
 /** Yields incompressible content from memory, at almost no CPU cost. */
 export function* content(bytes: number): Generator<Uint8Array, void, undefined> {
   source ??= makeSource();
-  for (let at = 0; at < bytes; at += pieceBytes) {
+  for (let at = 0; at < bytes; at += fragmentBytes) {
     const offset = at % sourceBytes;
-    yield source.subarray(offset, offset + Math.min(pieceBytes, bytes - at));
+    yield source.subarray(offset, offset + Math.min(fragmentBytes, bytes - at));
   }
 }
 

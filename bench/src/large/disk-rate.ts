@@ -13,7 +13,7 @@ export async function diskRate(directory: string, bytes: number): Promise<DiskRa
   const startedAt = performance.now();
   const file = await open(path, "wx");
   try {
-    for (const piece of content(bytes)) await file.write(piece);
+    for (const fragment of content(bytes)) await file.write(fragment);
     await file.sync();
   } finally {
     await file.close();

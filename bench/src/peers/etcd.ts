@@ -63,12 +63,14 @@ function call(session: ClientHttp2Session, method: string, fields: readonly Uint
       "content-type": "application/grpc",
       te: "trailers",
     });
-    const pieces: Buffer[] = [];
+    const fragments: Buffer[] = [];
     let isOk = false;
-    stream.on("data", (piece: Buffer) => pieces.push(piece));
+    stream.on("data", (fragment: Buffer) => fragments.push(fragment));
     stream.on("trailers", (trailers: Record<string, string>) => (isOk = trailers["grpc-status"] === "0"));
     stream.on("error", reject);
-    stream.on("close", () => (isOk ? resolve(Buffer.concat(pieces)) : reject(new Error(`${method} failed in etcd`))));
+    stream.on("close", () =>
+      isOk ? resolve(Buffer.concat(fragments)) : reject(new Error(`${method} failed in etcd`)),
+    );
     stream.end(frameOf(fields));
   });
 }

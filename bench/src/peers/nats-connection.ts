@@ -52,9 +52,9 @@ export class NatsConnection {
   }
 
   /** Batches everything from one turn of the event loop into one write. */
-  #send(...pieces: readonly Uint8Array[]): void {
+  #send(...fragments: readonly Uint8Array[]): void {
     if (this.#unsent.length === 0) setImmediate(() => this.#socket.write(Buffer.concat(this.#unsent.splice(0))));
-    this.#unsent.push(...pieces);
+    this.#unsent.push(...fragments);
   }
 
   #read(more: Buffer): void {

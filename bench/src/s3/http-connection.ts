@@ -17,7 +17,7 @@ export interface Endpoint {
 /** How many milliseconds to wait after moving these bytes. */
 export type Pace = (bytes: number) => number;
 
-/** Receives a body piece by piece. The bytes are valid only during the call. */
+/** Receives a body fragment by fragment. The bytes are valid only during the call. */
 export type BodySink = (bytes: Buffer) => void;
 
 interface Exchange {
@@ -35,7 +35,7 @@ interface Exchange {
 
 /** Shared by all connections, since each processes its bytes before the next one reads. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** Bodies are written in pieces, because TLS encrypts a whole write before it sends any of it. */
+/** Bodies are written in fragments, because TLS encrypts a whole write before it sends any of it. */
 const writeBytesMax = 2 ** 20;
 const pacedWriteBytes = 16 * 1024;
 const refusalCharsMax = 500;
@@ -89,10 +89,10 @@ export class HttpConnection {
 
   #send(body: Buffer): void {
     if (body.length === 0 || !this.isOpen) return;
-    const piece = body.subarray(0, this.#pace ? pacedWriteBytes : writeBytesMax);
-    const delayMs = this.#pace?.(piece.length) ?? 0;
-    const sendRest = (): void => this.#send(body.subarray(piece.length));
-    this.#socket.write(piece, delayMs > 0 ? () => void setTimeout(sendRest, delayMs) : sendRest);
+    const fragment = body.subarray(0, this.#pace ? pacedWriteBytes : writeBytesMax);
+    const delayMs = this.#pace?.(fragment.length) ?? 0;
+    const sendRest = (): void => this.#send(body.subarray(fragment.length));
+    this.#socket.write(fragment, delayMs > 0 ? () => void setTimeout(sendRest, delayMs) : sendRest);
   }
 
   #receive(received: Buffer): void {
@@ -109,11 +109,11 @@ export class HttpConnection {
 
   /** Returns the number of bytes consumed. */
   #readBody(exchange: Exchange, bytes: Buffer): number {
-    const piece = bytes.subarray(0, exchange.missingBytes);
-    exchange.missingBytes -= piece.length;
-    if (exchange.refusal === undefined) exchange.sink(piece);
-    else exchange.refusal = (exchange.refusal + piece.toString()).slice(0, refusalCharsMax);
-    return piece.length;
+    const fragment = bytes.subarray(0, exchange.missingBytes);
+    exchange.missingBytes -= fragment.length;
+    if (exchange.refusal === undefined) exchange.sink(fragment);
+    else exchange.refusal = (exchange.refusal + fragment.toString()).slice(0, refusalCharsMax);
+    return fragment.length;
   }
 
   /** Reads the head, or one line of the chunked encoding. Returns the number of bytes consumed. */

@@ -41,14 +41,14 @@ async function serve({ kind, directory, endpoint }: ServeTask): Promise<string> 
     if (kind === "vote") return fs?.put(`files/${id}`, content, { size });
     const hasFile = kind === "file" || kind === "rename";
     const hasAllHashes = kind === "hashes" || hasFile;
-    const pieces: Buffer[] = [];
-    for await (const piece of hasAllHashes ? hashed(content, "sha256") : content) {
-      if (hasAllHashes) crc32c(piece);
-      if (hasFile) pieces.push(piece);
+    const fragments: Buffer[] = [];
+    for await (const fragment of hasAllHashes ? hashed(content, "sha256") : content) {
+      if (hasAllHashes) crc32c(fragment);
+      if (hasFile) fragments.push(fragment);
     }
     if (!hasFile) return undefined;
     await using file = await open(join(directory, id), "w");
-    await file.writev(pieces);
+    await file.writev(fragments);
     await file.datasync();
     if (kind === "file") return undefined;
     await rename(join(directory, id), join(directory, `${id}.whole`));
@@ -66,9 +66,9 @@ async function serve({ kind, directory, endpoint }: ServeTask): Promise<string> 
 
 async function* hashed(content: AsyncIterable<Buffer>, algorithm: string): AsyncGenerator<Buffer> {
   const hash = createHash(algorithm);
-  for await (const piece of content) {
-    hash.update(piece);
-    yield piece;
+  for await (const fragment of content) {
+    hash.update(fragment);
+    yield fragment;
   }
   hash.digest();
 }

@@ -3,7 +3,7 @@
  * for layers, hops and turns of the event loop, and vary much less with the machine than CPU time does.
  *
  * A slow machine can only add to a count: timers go on, fewer commits are shared, and a slow request is served in
- * smaller pieces. So the idle cluster's promises are subtracted, and the best round counts.
+ * smaller fragments. So the idle cluster's promises are subtracted, and the best round counts.
  */
 import { randomBytes } from "node:crypto";
 import { Agent, request } from "node:http";

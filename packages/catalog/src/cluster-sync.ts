@@ -1,4 +1,4 @@
-/** Keeps all tables up to date over one connection: follows the cluster's members and buckets, and syncs each bucket. */
+/** Keeps all tables current over one connection: follows the cluster's members and buckets, and syncs each bucket. */
 import type { BucketInfo } from "@quorumfs/client";
 import { pause, QuorumError, Semaphore } from "@quorumfs/core";
 import { BucketSync } from "./bucket-sync.js";

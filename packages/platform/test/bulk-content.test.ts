@@ -34,9 +34,9 @@ test("a file's buffer is reused, unless its sink has failed and may still have i
 });
 
 test("content that is larger than all before it has the right digest, although its thread has yet to start", async () => {
-  const pieces = Array.from({ length: 12 }, () => content);
-  const expected = createHash("sha256").update(Buffer.concat(pieces)).digest("hex");
-  await expect(digestOf(iteratedSource(pieces), { size: 12 * content.length })).resolves.toBe(expected);
+  const fragments = Array.from({ length: 12 }, () => content);
+  const expected = createHash("sha256").update(Buffer.concat(fragments)).digest("hex");
+  await expect(digestOf(iteratedSource(fragments), { size: 12 * content.length })).resolves.toBe(expected);
 });
 
 test("content that is in memory is hashed in slices, so that no thread gets a copy of it all", async () => {
@@ -49,9 +49,9 @@ test("content that is in memory is hashed in slices, so that no thread gets a co
 test("a buffer is freed only after its sink, and a part of a larger one never", async () => {
   const [own, shared] = [new Uint8Array(content), new Uint8Array(content)];
   const seen = [];
-  await lendOnce([own, shared.subarray(1)], async (piece) => {
+  await lendOnce([own, shared.subarray(1)], async (fragment) => {
     await new Promise(setImmediate);
-    seen.push(piece.length);
+    seen.push(fragment.length);
   });
   expect(seen).toEqual([content.length, content.length - 1]);
   expect([own.length, shared.length]).toEqual(["transfer" in own.buffer ? 0 : content.length, content.length]);
@@ -61,8 +61,8 @@ test("lending to a sink that never waits needs no promise", () => {
   const seen = [];
   expect(
     lendOnce(
-      [content, content.subarray(1)].map((piece) => new Uint8Array(piece)),
-      (piece) => void seen.push(piece.length),
+      [content, content.subarray(1)].map((fragment) => new Uint8Array(fragment)),
+      (fragment) => void seen.push(fragment.length),
     ),
   ).toBeUndefined();
   expect(seen).toEqual([content.length, content.length - 1]);

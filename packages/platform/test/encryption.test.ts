@@ -17,7 +17,7 @@ const storedSegment = segment + 32;
 const dataKey = randomBytes(32);
 const random = systemRandom();
 
-function piecesOf(bytes: Buffer, size: number): Buffer[] {
+function fragmentsOf(bytes: Buffer, size: number): Buffer[] {
   return Array.from({ length: Math.ceil(bytes.length / size) }, (_, index) =>
     bytes.subarray(index * size, (index + 1) * size),
   );
@@ -26,7 +26,7 @@ function piecesOf(bytes: Buffer, size: number): Buffer[] {
 function encrypted(plaintext: Buffer, number = 1): Buffer {
   const encryption = new PartEncryption(dataKey, { number }, random);
   return Buffer.concat([
-    ...piecesOf(plaintext, 70_001).flatMap((piece) => [...encryption.push(piece)]),
+    ...fragmentsOf(plaintext, 70_001).flatMap((fragment) => [...encryption.push(fragment)]),
     ...encryption.end(),
   ]);
 }
@@ -39,7 +39,9 @@ function decrypted(stored: Buffer, sizes: number[], range = { offset: 0, length:
   const decryption = new RangeDecryption({ name: "a/b", dataKey, parts }, range);
   const { offset, length } = decryption.stored;
   return Buffer.concat(
-    piecesOf(stored.subarray(offset, offset + length), 300_007).flatMap((piece) => [...decryption.push(piece)]),
+    fragmentsOf(stored.subarray(offset, offset + length), 300_007).flatMap((fragment) => [
+      ...decryption.push(fragment),
+    ]),
   );
 }
 
@@ -57,8 +59,8 @@ test.each([0, 1, segment, segment + 1, 2 * segment])("%d bytes are stored alike 
   const sameSalt = { ...random, bytes: (length) => Buffer.alloc(length) };
   const [known, unknown] = [size, undefined].map((declared) => {
     const encryption = new PartEncryption(dataKey, { number: 1, size: declared }, sameSalt);
-    const pieces = piecesOf(plaintext, 70_001).flatMap((piece) => [...encryption.push(piece)]);
-    return Buffer.concat([...pieces, ...encryption.end()]);
+    const fragments = fragmentsOf(plaintext, 70_001).flatMap((fragment) => [...encryption.push(fragment)]);
+    return Buffer.concat([...fragments, ...encryption.end()]);
   });
   expect(known.equals(unknown)).toBe(true);
 });
@@ -97,15 +99,15 @@ test("every range is found among runs of equal parts, also of empty ones", () =>
 
 test("segments cannot be changed, moved, cut off, or taken from another part or attempt", () => {
   const plaintext = randomBytes(3 * segment);
-  const [a, b, c] = piecesOf(encrypted(plaintext), storedSegment);
-  const [, again] = piecesOf(encrypted(plaintext), storedSegment);
+  const [a, b, c] = fragmentsOf(encrypted(plaintext), storedSegment);
+  const [, again] = fragmentsOf(encrypted(plaintext), storedSegment);
   const flipped = [0, 16, storedSegment - 1].map((at) => [a, Buffer.from(b).fill(b[at] ^ 1, at, at + 1), c]);
   for (const segments of [
     ...flipped,
     [b, a, c],
     [a, b],
     [a, again, c],
-    piecesOf(encrypted(plaintext, 2), storedSegment),
+    fragmentsOf(encrypted(plaintext, 2), storedSegment),
   ])
     expect(() => decrypted(Buffer.concat(segments), [segments.length * segment])).toThrow("damaged or altered");
 });

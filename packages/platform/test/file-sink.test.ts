@@ -23,7 +23,7 @@ test("a flush that fails on the way fails the file, although later ones succeed"
     datasync: flush,
     sync: async () => undefined,
   });
-  for (let piece = 0; piece < 20; piece += 1) await sink.write(content);
+  for (let fragment = 0; fragment < 20; fragment += 1) await sink.write(content);
   await expect(sink.sync()).rejects.toThrow("EIO");
 });
 
@@ -36,30 +36,33 @@ async function flood() {
 test.each([
   ["a new file", "", (path) => quickFs.open(path, "w")],
   ["a file that is continued", "its beginning", (path) => open(path, "a+")],
-])("a flood of pieces of any size bypasses the page cache, and arrives in order in %s", async (name, start, opener) => {
-  await flood();
-  const path = join(directory, name);
-  await writeFile(path, start);
-  const file = await opener(path);
-  let cachedBytes = 0;
-  const sink = new FileSink({
-    fd: file.fd,
-    write: (bytes, at, length, position) => {
-      cachedBytes += length;
-      return file.write(bytes, at, length, position);
-    },
-    sync: () => file.sync(),
-    datasync: () => file.datasync(),
-  });
-  const pieces = [1, mebibyte, content.length, 4095, 0, 300_001, 4096, mebibyte].map((length) =>
-    content.subarray(content.length - length),
-  );
-  for (const piece of pieces) await sink.write(piece);
-  expect(readFileSync(path).equals(Buffer.concat([Buffer.from(start), ...pieces]))).toBe(true);
-  await sink.sync();
-  await file.close();
-  expect(cachedBytes).toBeLessThan(isOnExt4 ? 64 * 1024 : Infinity);
-});
+])(
+  "a flood of fragments of any size bypasses the page cache, and arrives in order in %s",
+  async (name, start, opener) => {
+    await flood();
+    const path = join(directory, name);
+    await writeFile(path, start);
+    const file = await opener(path);
+    let cachedBytes = 0;
+    const sink = new FileSink({
+      fd: file.fd,
+      write: (bytes, at, length, position) => {
+        cachedBytes += length;
+        return file.write(bytes, at, length, position);
+      },
+      sync: () => file.sync(),
+      datasync: () => file.datasync(),
+    });
+    const fragments = [1, mebibyte, content.length, 4095, 0, 300_001, 4096, mebibyte].map((length) =>
+      content.subarray(content.length - length),
+    );
+    for (const fragment of fragments) await sink.write(fragment);
+    expect(readFileSync(path).equals(Buffer.concat([Buffer.from(start), ...fragments]))).toBe(true);
+    await sink.sync();
+    await file.close();
+    expect(cachedBytes).toBeLessThan(isOnExt4 ? 64 * 1024 : Infinity);
+  },
+);
 
 test("a late write does not reach the file that has taken over the descriptor", async () => {
   await flood();

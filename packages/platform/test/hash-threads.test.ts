@@ -19,16 +19,23 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
   beforeAll(() => waitUntil("a thread is ready", () => "then" in streamingHash("md5", content.length).digest()));
 
   test("hashes that take turns stay apart, although their callers reuse one buffer and some give up", async () => {
-    const uploads = [4099, 65_535, 65_536, 65_537, 300_001, 3_000_000].map((pieceBytes, index) => {
+    const uploads = [4099, 65_535, 65_536, 65_537, 300_001, 3_000_000].map((fragmentBytes, index) => {
       const algorithm = index % 2 === 0 ? "md5" : "sha256";
-      return { algorithm, pieceBytes, bytes: content.subarray(index), hash: streamingHash(algorithm, content.length) };
+      return {
+        algorithm,
+        fragmentBytes,
+        bytes: content.subarray(index),
+        hash: streamingHash(algorithm, content.length),
+      };
     });
     const buffer = Buffer.alloc(3_000_000);
     for (let turn = 0; turn * 4099 < content.length; turn += 1) {
       using abandoned = streamingHash("md5", content.length);
       await abandoned.update(buffer.subarray(0, 10));
-      for (const { hash, bytes, pieceBytes } of uploads) {
-        await hash.update(buffer.subarray(0, bytes.subarray(turn * pieceBytes, (turn + 1) * pieceBytes).copy(buffer)));
+      for (const { hash, bytes, fragmentBytes } of uploads) {
+        await hash.update(
+          buffer.subarray(0, bytes.subarray(turn * fragmentBytes, (turn + 1) * fragmentBytes).copy(buffer)),
+        );
       }
     }
     for (const { hash, algorithm, bytes } of uploads) {
@@ -52,7 +59,7 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
     await expect(hash.digest()).resolves.toEqual(digestOf("md5", content));
   });
 
-  test("small pieces share a message", async () => {
+  test("small fragments share a message", async () => {
     using posting = jest.spyOn(Worker.prototype, "postMessage");
     using hash = streamingHash("md5", content.length);
     for (let at = 0; at < content.length; at += 16_384) await hash.update(content.subarray(at, at + 16_384));
@@ -60,14 +67,14 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
     expect(posting).toHaveBeenCalledTimes(content.length / 2 ** 18);
   });
 
-  test("gathered pieces are hashed before the shared memory that follows them", async () => {
+  test("gathered fragments are hashed before the shared memory that follows them", async () => {
     using hash = streamingHash("md5", content.length);
     await hash.update(content.subarray(0, 100));
     await hash.update(Buffer.from(new SharedArrayBuffer(100)).fill(content.subarray(100, 200)));
     await expect(hash.digest()).resolves.toEqual(digestOf("md5", content.subarray(0, 200)));
   });
 
-  test("once stalled sources hold all batches, tiny pieces have to wait long before they add up to much", async () => {
+  test("once stalled sources hold all batches, tiny fragments have to wait long before they add up to much", async () => {
     using stalled = new DisposableStack();
     for (let count = 0; count < 300; count += 1)
       await stalled.use(streamingHash("md5", content.length)).update(content.subarray(0, 1));
@@ -77,7 +84,7 @@ describeIf(usableCores() > 1 && !isMemoryScarce, "two cores and enough memory")(
     await expect(hash.digest()).resolves.toEqual(digestOf("md5", content.subarray(0, 1000)));
   });
 
-  test("a piece that is copied does not wait for the chunks that are read in place", async () => {
+  test("a fragment that is copied does not wait for the chunks that are read in place", async () => {
     using hash = streamingHash("md5", 2 ** 30);
     const reading = hash.update(Buffer.from(new SharedArrayBuffer(12 * 2 ** 20)));
     expect(hash.update(content.subarray(0, 65_536))).toBeUndefined();

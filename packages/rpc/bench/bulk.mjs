@@ -54,7 +54,7 @@ function ownFigures() {
 
 /** As with real disks and users, each message is a different slice of a larger buffer. */
 const content = Buffer.alloc(chunkBytes, 0x51);
-function* pieces(bytes) {
+function* fragments(bytes) {
   for (let at = 0; at < bytes; at += messageBytes) {
     const offset = at % chunkBytes;
     yield content.subarray(offset, offset + messageBytes);
@@ -78,13 +78,13 @@ function pump(stream, messages, done) {
 const crcs = [1, 2, 3, 4];
 function* downloads(bytes) {
   let offset = 0;
-  for (const data of pieces(bytes)) {
+  for (const data of fragments(bytes)) {
     yield { data, blockCrc32c: crcs, offset: offset % chunkBytes, chunkCrc32c: [] };
     offset += data.length;
   }
 }
 function* uploads(bytes) {
-  for (const value of pieces(bytes)) yield { part: { $case: "data", value } };
+  for (const value of fragments(bytes)) yield { part: { $case: "data", value } };
 }
 
 async function serve() {

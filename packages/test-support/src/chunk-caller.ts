@@ -20,12 +20,12 @@ export class ChunkCaller {
     return { owner, upload, index, size: content.byteLength, crc32c: crc32c(content) };
   }
 
-  /** Sends the header, and then the pieces if the node asks for them. Returns `"stored"`, `"held"` or the error. */
-  async write(header: ChunkHeader, pieces: readonly Uint8Array[]): Promise<"stored" | "held" | QuorumError> {
+  /** Sends the header, and then the fragments if the node asks for them. Returns `"stored"`, `"held"` or the error. */
+  async write(header: ChunkHeader, fragments: readonly Uint8Array[]): Promise<"stored" | "held" | QuorumError> {
     const writing = this.begin(header);
     try {
       if (!header.eager && (await writing.next()) === "stored") return "held";
-      for (const data of pieces) writing.send({ part: { $case: "data", value: data } });
+      for (const data of fragments) writing.send({ part: { $case: "data", value: data } });
       writing.end();
       return (await writing.next()) === "stored" ? "stored" : new QuorumError({ code: "internal", message: "proceed" });
     } catch (error) {
@@ -85,10 +85,10 @@ export class ChunkCaller {
   async read(upload: Uint8Array, index: number): Promise<Buffer> {
     const owner = { bucket: this.#bucket, path: this.#path };
     const request = { owner, upload, index, offset: 0, length: 0 };
-    const pieces: Uint8Array[] = [];
+    const fragments: Uint8Array[] = [];
     const answers = this.channel.serverStream(ChunkServiceService.readChunk, request, { timeoutMs: 30_000 });
-    for await (const { data } of answers) pieces.push(data);
-    return Buffer.concat(pieces);
+    for await (const { data } of answers) fragments.push(data);
+    return Buffer.concat(fragments);
   }
 }
 

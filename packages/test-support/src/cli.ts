@@ -18,7 +18,7 @@ export class TestTerminal implements Terminal {
   readonly hasColours = false;
   readonly inputIsPipe = true;
   readonly #input: readonly string[];
-  readonly #pieces: Buffer[] = [];
+  readonly #fragments: Buffer[] = [];
   err = "";
   /** Standard output closes after this many bytes. */
   takes = Infinity;
@@ -32,12 +32,12 @@ export class TestTerminal implements Terminal {
   }
 
   get out(): string {
-    return Buffer.concat(this.#pieces).toString();
+    return Buffer.concat(this.#fragments).toString();
   }
 
   async write(data: string | Uint8Array): Promise<void> {
-    if (this.#pieces.reduce((sum, piece) => sum + piece.length, 0) >= this.takes) throw new OutputClosed();
-    this.#pieces.push(Buffer.from(data));
+    if (this.#fragments.reduce((sum, fragment) => sum + fragment.length, 0) >= this.takes) throw new OutputClosed();
+    this.#fragments.push(Buffer.from(data));
   }
 
   writeError(line: string): void {

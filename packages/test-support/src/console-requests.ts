@@ -40,11 +40,11 @@ export function askRaw(url: string, path: string, options: AskOptions = {}): Pro
   const how: RequestOptions = { hostname, port, path, method, headers: { ...headers }, agent: false, ca, localAddress };
   return new Promise((resolve, reject) => {
     const asked = (protocol === "https:" ? requestTls : request)(how, (response) => {
-      const pieces: Buffer[] = [];
-      response.on("data", (piece: Buffer) => pieces.push(piece));
+      const fragments: Buffer[] = [];
+      response.on("data", (fragment: Buffer) => fragments.push(fragment));
       response.on("error", reject);
       response.on("end", () => {
-        const text = decoded(Buffer.concat(pieces), response.headers["content-encoding"]).toString("utf8");
+        const text = decoded(Buffer.concat(fragments), response.headers["content-encoding"]).toString("utf8");
         const isJson = response.headers["content-type"]?.startsWith("application/json") === true;
         const json: unknown = isJson && text !== "" && method !== "HEAD" ? JSON.parse(text) : undefined;
         resolve({ status: response.statusCode ?? 0, headers: response.headers, text, json });

@@ -86,7 +86,7 @@ export function edited(original: Uint8Array, edits: readonly Edit[]): Buffer {
 }
 
 /** Splits the input as a network might. */
-export function piecesOf(input: Buffer, cuts: readonly number[]): Buffer[] {
+export function fragmentsOf(input: Buffer, cuts: readonly number[]): Buffer[] {
   const ends = [...cuts.map((cut) => cut % (input.length + 1)).sort((a, b) => a - b), input.length];
   return ends.map((end, index) => input.subarray(ends[index - 1] ?? 0, end)).filter(({ length }) => length > 0);
 }

@@ -2,29 +2,30 @@ import { createCipheriv, createHash } from "node:crypto";
 
 export const mebibyte = 1024 * 1024;
 
-const pieceBytes = 1024 * 1024;
+const fragmentBytes = 1024 * 1024;
 
-/** Yields deterministic pseudo-random bytes, a piece at a time. */
-export function* samplePieces(size: number, seed: number): Generator<Buffer> {
+/** Yields deterministic pseudo-random bytes, a fragment at a time. */
+export function* sampleFragments(size: number, seed: number): Generator<Buffer> {
   const key = createHash("sha256").update(`sample ${seed}`).digest().subarray(0, 16);
   const cipher = createCipheriv("aes-128-ctr", key, Buffer.alloc(16));
-  const zeros = Buffer.alloc(Math.min(size, pieceBytes));
-  for (let at = 0; at < size; at += pieceBytes) yield cipher.update(zeros.subarray(0, Math.min(size - at, pieceBytes)));
+  const zeros = Buffer.alloc(Math.min(size, fragmentBytes));
+  for (let at = 0; at < size; at += fragmentBytes)
+    yield cipher.update(zeros.subarray(0, Math.min(size - at, fragmentBytes)));
 }
 
-/** All of {@link samplePieces}. */
+/** All of {@link sampleFragments}. */
 export function sample(size: number, seed: number): Buffer {
-  return Buffer.concat([...samplePieces(size, seed)]);
+  return Buffer.concat([...sampleFragments(size, seed)]);
 }
 
-export async function* inPieces(content: Uint8Array, pieceBytes: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < content.byteLength; at += pieceBytes) yield content.subarray(at, at + pieceBytes);
+export async function* inFragments(content: Uint8Array, fragmentBytes: number): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < content.byteLength; at += fragmentBytes) yield content.subarray(at, at + fragmentBytes);
 }
 
 /** Reads the rest of a stream. */
 export async function readAll(body: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const pieces = await Array.fromAsync(body);
-  return Buffer.concat(pieces);
+  const fragments = await Array.fromAsync(body);
+  return Buffer.concat(fragments);
 }
 
 export function sha256(content: Uint8Array): string {

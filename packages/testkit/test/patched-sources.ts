@@ -162,10 +162,10 @@ async function loadBundle(entry: string, patches: Patches, edit: (file: string, 
 }
 
 function applyPatch(source: string, { file, find, replace }: SourcePatch): string {
-  const pieces = source.split(find);
-  if (pieces.length !== 2)
-    throw new Error(`${file} contains this text ${pieces.length - 1} times instead of once: ${find}`);
-  return pieces.join(replace);
+  const parts = source.split(find);
+  if (parts.length !== 2)
+    throw new Error(`${file} contains this text ${parts.length - 1} times instead of once: ${find}`);
+  return parts.join(replace);
 }
 
 async function load(code: string): Promise<unknown> {

@@ -112,12 +112,12 @@ export function cutPainted(text: string, columns: number): string {
   if (plainAscii.test(text)) return text.slice(0, columns);
   let width = 0;
   let keptText = "";
-  for (const [index, piece] of text.split(colourCodes).entries()) {
+  for (const [index, fragment] of text.split(colourCodes).entries()) {
     if (index % 2 === 1) {
-      keptText += piece;
+      keptText += fragment;
       continue;
     }
-    for (const { segment } of graphemes(piece)) {
+    for (const { segment } of graphemes(fragment)) {
       width += stringWidth(segment);
       if (width > columns) return index > 0 ? `${keptText}\x1b[0m` : keptText;
       keptText += segment;

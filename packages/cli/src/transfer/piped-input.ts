@@ -13,12 +13,12 @@ export async function pipedInput(
 ): Promise<AsyncIterable<Uint8Array>> {
   const { terminal } = context;
   if (canBeEmpty || !terminal.inputIsPipe) return terminal.input();
-  const pieces = terminal.input()[Symbol.asyncIterator]();
-  const first = await pieces.next();
+  const fragments = terminal.input()[Symbol.asyncIterator]();
+  const first = await fragments.next();
   if (first.done === true) await requireEmpty(context, name);
   return {
     async *[Symbol.asyncIterator]() {
-      for (let piece = first; piece.done !== true; piece = await pieces.next()) yield piece.value;
+      for (let fragment = first; fragment.done !== true; fragment = await fragments.next()) yield fragment.value;
     },
   };
 }

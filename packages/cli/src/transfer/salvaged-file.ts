@@ -16,12 +16,12 @@ export async function uploadSalvaged(
   try {
     let attributes: Record<string, string> | undefined;
     const writeTo = (sink: ByteSink) =>
-      reader.writeTo((piece) => {
-        if (attributes) return sink(piece);
-        // A piece is longer than any attributes.
-        const start = piece.indexOf(newline) + 1;
-        attributes = attributesIn(Buffer.from(piece.subarray(0, start)).toString(), path);
-        return sink(piece.subarray(start));
+      reader.writeTo((fragment) => {
+        if (attributes) return sink(fragment);
+        // A fragment is longer than any attributes.
+        const start = fragment.indexOf(newline) + 1;
+        attributes = attributesIn(Buffer.from(fragment.subarray(0, start)).toString(), path);
+        return sink(fragment.subarray(start));
       });
     return await cluster.put(
       name,

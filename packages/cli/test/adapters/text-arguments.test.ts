@@ -2,9 +2,9 @@ import { describe, expect, it } from "@jest/globals";
 import { textArguments } from "../../src/adapters/text-arguments.js";
 
 const commandLine =
-  (...pieces: readonly Buffer[]) =>
+  (...fragments: readonly Buffer[]) =>
   () =>
-    Buffer.concat(pieces.flatMap((piece) => [piece, Buffer.of(0)]));
+    Buffer.concat(fragments.flatMap((fragment) => [fragment, Buffer.of(0)]));
 const program = [Buffer.from("node"), Buffer.from("quorumfs.js")];
 
 describe("arguments", () => {

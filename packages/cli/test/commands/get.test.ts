@@ -31,7 +31,7 @@ describe("get", () => {
   it("keeps the old file and leaves no temporary file if the download fails", async () => {
     cluster.seed({ "files/a": "n".repeat(1_000_000) });
     await bench.write({ "d/a": "old" });
-    cluster.onPiece = (_, bytes) => {
+    cluster.onFragment = (_, bytes) => {
       if (bytes > 300_000) throw new QuorumError({ code: "corrupt", message: "damaged" });
     };
     expect(await bench.run(["get", "files/a", bench.path("d/a")])).toMatchObject({ code: 7 });
@@ -102,14 +102,14 @@ describe("get", () => {
   it("--resume continues from the part file and verifies the whole file", async () => {
     const content = Array.from({ length: 200_000 }, (_, index) => index).join(" ");
     cluster.seed({ "files/a": content });
-    cluster.onPiece = (_, bytes) => {
+    cluster.onFragment = (_, bytes) => {
       if (bytes > 500_000) throw unavailable();
     };
     const first = await bench.run(["get", "files/a", bench.path("d/a"), "--resume"]);
     expect(first).toMatchObject({ code: 5, err: expect.stringContaining("run the same command again to continue") });
     expect(await readdir(bench.path("d"))).toEqual([expect.stringMatching(/^\.a\.[0-9a-f]{16}\.part$/)]);
     const asked: number[] = [];
-    cluster.onPiece = (_, bytes) => void asked.push(bytes);
+    cluster.onFragment = (_, bytes) => void asked.push(bytes);
     expect(await bench.run(["get", "files/a", bench.path("d/a"), "--resume"])).toMatchObject({ code: 0 });
     expect(asked[0]).toBeGreaterThan(400_000);
     expect(await bench.read("d")).toEqual({ a: content });
@@ -119,13 +119,13 @@ describe("get", () => {
     const content = "c".repeat(1_000_000);
     cluster.seed({ "files/a": content });
     cluster.partsEtags.set("files/a", `${"0".repeat(16)}${"ab".repeat(24)}`);
-    cluster.onPiece = (_, bytes) => {
+    cluster.onFragment = (_, bytes) => {
       if (bytes > 500_000) throw unavailable();
     };
     await bench.run(["get", "files/a", bench.path("d/a"), "--resume"]);
     // The part file's name identifies the content of such files too.
     expect(await readdir(bench.path("d"))).toEqual([`.a.${"ab".repeat(8)}.part`]);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     expect(await bench.run(["get", "files/a", bench.path("d/a"), "--resume"])).toMatchObject({ code: 0 });
     expect(await bench.read("d")).toEqual({ a: content });
   });
@@ -148,11 +148,11 @@ describe("get", () => {
     ],
   ])("--resume starts over if the part file %s", async (_, spoil) => {
     cluster.seed({ "files/a": "a".repeat(1_000_000) });
-    cluster.onPiece = (_name, bytes) => {
+    cluster.onFragment = (_name, bytes) => {
       if (bytes > 500_000) throw unavailable();
     };
     await bench.run(["get", "files/a", bench.path("d/a"), "--resume"]);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     await spoil();
     expect(await bench.run(["get", "files/a", bench.path("d/a"), "--resume"])).toMatchObject({ code: 0 });
     expect((await bench.read("d")).a).toBe(cluster.contents["files/a"]);
@@ -171,7 +171,7 @@ describe("get", () => {
     cluster.seed({ "files/a": content });
     const args = ["get", "files/a", bench.path("d/a"), "--resume"];
     let second: ReturnType<CliBench["run"]> | undefined;
-    cluster.onPiece = () => void (second ??= bench.run(args));
+    cluster.onFragment = () => void (second ??= bench.run(args));
     expect(await bench.run(args)).toMatchObject({ code: 0 });
     expect(await second).toMatchObject({ code: 5, err: expect.stringContaining("is already downloading") });
     expect(await bench.read("d")).toEqual({ a: content });
@@ -180,9 +180,9 @@ describe("get", () => {
   it("--resume discards a part file that another process wrote to", async () => {
     const content = "c".repeat(1_000_000);
     cluster.seed({ "files/a": content });
-    cluster.onPiece = (_name, bytes) => {
+    cluster.onFragment = (_name, bytes) => {
       if (bytes < 500_000) return;
-      cluster.onPiece = () => undefined;
+      cluster.onFragment = () => undefined;
       const [part = ""] = readdirSync(bench.path("d")).filter((name) => name.endsWith(".part"));
       appendFileSync(bench.path(`d/${part}`), "x");
     };

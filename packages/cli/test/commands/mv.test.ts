@@ -35,7 +35,7 @@ it.each([
 
 it("keeps a source that is overwritten during the copy", async () => {
   cluster.seed({ "files/a": "old" });
-  cluster.onPiece = () => cluster.seed({ "files/a": "new" });
+  cluster.onFragment = () => cluster.seed({ "files/a": "new" });
   expect(await run("mv files/a files/b")).toMatchObject({
     code: 4,
     err: expect.stringContaining("but was not deleted"),

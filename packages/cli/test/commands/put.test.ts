@@ -54,7 +54,7 @@ describe("put", () => {
   it("an interrupted upload from standard input says how to continue it", async () => {
     const requestId = "ab".repeat(16);
     const input = Array.from({ length: 20 }, () => "x".repeat(1024 * 1024));
-    cluster.onPiece = (_name, bytes) => {
+    cluster.onFragment = (_name, bytes) => {
       if (bytes > 17 * 1024 * 1024) {
         throw new QuorumError({ code: "unavailable", message: "nobody answers", details: { requestId } });
       }
@@ -62,7 +62,7 @@ describe("put", () => {
     const { code, err } = await bench.run(["put", "-", "files/a"], { input });
     expect(code).toBe(5);
     expect(err).toContain(`send the same data again with --repeat ${requestId}`);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     expect(await bench.run(["put", "-", "files/a", "--repeat", requestId], { input })).toMatchObject({ code: 0 });
     expect(cluster.puts.at(-1)?.options).toMatchObject({ requestId, resume: true });
   });
@@ -127,7 +127,7 @@ describe("put", () => {
 
   it("exits with the first failure's code if all files fail", async () => {
     await bench.write({ "d/a": "a", "d/b": "b" });
-    cluster.onPiece = () => {
+    cluster.onFragment = () => {
       throw new QuorumError({ code: "quorum_unavailable", message: "too few answer" });
     };
     expect(await bench.run(["put", "-r", bench.path("d"), "files/d"])).toMatchObject({ code: 6 });
@@ -151,15 +151,15 @@ describe("put", () => {
     expect(err).toContain("another source has already taken the name files/a");
   });
 
-  /** Pieces are pulled one at a time, so the read pauses until the change is done. */
-  function changeAfterFirstPiece(change: () => Promise<void>): void {
+  /** Fragments are pulled one at a time, so the read pauses until the change is done. */
+  function changeAfterFirstFragment(change: () => Promise<void>): void {
     cluster.put = async (name, content, options) => {
       let isFirst = true;
       const writeTo = (sink) =>
-        content.writeTo(async (piece) => {
+        content.writeTo(async (fragment) => {
           if (isFirst) await change();
           isFirst = false;
-          await sink(piece);
+          await sink(fragment);
         });
       return MemoryCluster.prototype.put.call(cluster, name, { writeTo }, options);
     };
@@ -168,7 +168,7 @@ describe("put", () => {
   it("uploads a growing file as it was when opened", async () => {
     await bench.write({ log: "first line\n", "a.bin": large });
     for (const name of ["log", "a.bin"]) {
-      changeAfterFirstPiece(() => writeFile(bench.path(name), "more", { flag: "a" }));
+      changeAfterFirstFragment(() => writeFile(bench.path(name), "more", { flag: "a" }));
       expect(await bench.run(["put", bench.path(name), `files/${name}`])).toMatchObject({ code: 0, err: "" });
     }
     expect(cluster.contents["files/log"]).toBe("first line\n");
@@ -179,9 +179,9 @@ describe("put", () => {
     await bench.write({ "a.bin": large });
     await using writer = await open(bench.path("a.bin"), "r+");
     const append = async () => void (await writer.write("more", (await writer.stat()).size));
-    changeAfterFirstPiece(append);
+    changeAfterFirstFragment(append);
     expect(await bench.run(["put", bench.path("a.bin"), "files/log"])).toMatchObject({ code: 0, err: "" });
-    changeAfterFirstPiece(() => writer.write("other", 100_000).then(append));
+    changeAfterFirstFragment(() => writer.write("other", 100_000).then(append));
     expect(await bench.run(["put", bench.path("a.bin"), "files/database"])).toMatchObject({ code: 4 });
     expect([...cluster.files.keys()]).toEqual(["files/log"]);
   });
@@ -198,7 +198,7 @@ describe("put", () => {
     const page = mmap(null, 4096n, readAndWrite, shared, writer.fd, 0n);
     // Only the first write to a page sets the times.
     setUint8(page, 0, 1);
-    changeAfterFirstPiece(async () => setUint8(page, 0, 2));
+    changeAfterFirstFragment(async () => setUint8(page, 0, 2));
     const outcome = await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
     munmap(page, 4096n);
     expect(outcome).toMatchObject({ code: 4, err: expect.stringContaining("it was written to") });
@@ -232,7 +232,7 @@ describe("put", () => {
     ["is written to", (path: string) => writeFile(path, "x", { flag: "r+" }), "it was written to"],
   ])("stores nothing if the file %s during the read", async (_, change, how) => {
     await bench.write({ "a.bin": large });
-    changeAfterFirstPiece(() => change(bench.path("a.bin")));
+    changeAfterFirstFragment(() => change(bench.path("a.bin")));
     const { code, err } = await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
     expect(code).toBe(4);
     expect(err).toContain(how);
@@ -241,7 +241,7 @@ describe("put", () => {
 
   it("--resume reuses an interrupted upload's request id, then removes the checkpoint", async () => {
     await bench.write({ "a.bin": large });
-    cluster.onPiece = (_, bytes) => {
+    cluster.onFragment = (_, bytes) => {
       if (bytes > 5_000_000) throw unavailable();
     };
     const interrupted = await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
@@ -250,7 +250,7 @@ describe("put", () => {
       err: expect.stringContaining("run the same command again with --resume"),
     });
     expect(await readdir(bench.path("state/quorumfs/uploads"))).toHaveLength(1);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     expect(await bench.run(["put", bench.path("a.bin"), "files/a.bin", "--resume"])).toMatchObject({ code: 0 });
     const [first, second] = cluster.puts.map(({ options }) => options);
     expect(first).toMatchObject({ requestId: expect.stringMatching(/^[0-9a-f]{32}$/) });
@@ -265,11 +265,11 @@ describe("put", () => {
     ["of a changed file", "files/a.bin", ["--resume"], Buffer.alloc(large.length, "other")],
   ])("starts over after an interruption: %s", async (_, target, flags, changed) => {
     await bench.write({ "a.bin": large });
-    cluster.onPiece = (_name, bytes) => {
+    cluster.onFragment = (_name, bytes) => {
       if (bytes > 5_000_000) throw unavailable();
     };
     await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     if (changed) await bench.write({ "a.bin": changed });
     expect(await bench.run(["put", bench.path("a.bin"), target, ...flags])).toMatchObject({ code: 0 });
     const [first, second] = cluster.puts.map(({ options }) => options);
@@ -279,7 +279,7 @@ describe("put", () => {
 
   it("discards a checkpoint that is more than a day old", async () => {
     await bench.write({ "a.bin": large, "b.bin": large });
-    cluster.onPiece = (_name, bytes) => {
+    cluster.onFragment = (_name, bytes) => {
       if (bytes > 5_000_000) throw unavailable();
     };
     await bench.run(["put", bench.path("a.bin"), "files/a.bin"]);
@@ -287,7 +287,7 @@ describe("put", () => {
     const [note = ""] = await readdir(notes);
     const longAgo = Date.now() / 1000 - 25 * 60 * 60;
     await utimes(join(notes, note), longAgo, longAgo);
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     await bench.run(["put", bench.path("b.bin"), "files/b.bin"]);
     expect(await readdir(notes)).toEqual([]);
     await bench.run(["put", bench.path("a.bin"), "files/a.bin", "--resume"]);

@@ -36,7 +36,7 @@ interface Stored {
 }
 
 const vote = { acknowledged: [1, 2], replicas: [1, 2, 3], durability: "fsync" as const };
-const pieceBytes = 64 * 1024;
+const fragmentBytes = 64 * 1024;
 
 /** An in-memory implementation of the SDK calls that the CLI uses, with fault injection. */
 export class MemoryCluster implements QuorumFs {
@@ -44,8 +44,8 @@ export class MemoryCluster implements QuorumFs {
   readonly puts: { readonly name: string; readonly options: PutOptions }[] = [];
   /** The etags of files uploaded in parts, by name. Other files use their SHA-256. */
   readonly partsEtags = new Map<string, string>();
-  /** Called for each piece of content that is written or read; a test throws here to fail the transfer. */
-  onPiece: (name: string, bytesSoFar: number) => void = () => undefined;
+  /** Called for each fragment of content that is written or read; a test throws here to fail the transfer. */
+  onFragment: (name: string, bytesSoFar: number) => void = () => undefined;
   #version = 0;
 
   seed(files: Readonly<Record<string, string>>): this {
@@ -105,10 +105,10 @@ export class MemoryCluster implements QuorumFs {
       {
         pull: (controller) => {
           if (position >= part.length) return controller.close();
-          this.onPiece(name, offset + position);
-          const piece = part.subarray(position, position + pieceBytes);
-          position += piece.length;
-          controller.enqueue(piece);
+          this.onFragment(name, offset + position);
+          const fragment = part.subarray(position, position + fragmentBytes);
+          position += fragment.length;
+          controller.enqueue(fragment);
           onProgress?.({ bytes: position, totalBytes: part.length, resumedBytes: 0 });
         },
       },
@@ -121,7 +121,7 @@ export class MemoryCluster implements QuorumFs {
       length: part.length,
       body,
       writeTo: async (sink) => {
-        for await (const piece of body) await sink(piece);
+        for await (const fragment of body) await sink(fragment);
       },
     };
   }
@@ -306,16 +306,16 @@ export class MemoryCluster implements QuorumFs {
     if (typeof content === "string" || content instanceof Uint8Array || content instanceof Blob) {
       throw new Error("the command line streams");
     }
-    const pieces: Uint8Array[] = [];
+    const fragments: Uint8Array[] = [];
     let bytes = 0;
-    await ("writeTo" in content ? content : iteratedSource(content)).writeTo((piece) => {
-      this.onPiece(name, bytes);
-      pieces.push(Buffer.from(piece));
-      bytes += piece.length;
+    await ("writeTo" in content ? content : iteratedSource(content)).writeTo((fragment) => {
+      this.onFragment(name, bytes);
+      fragments.push(Buffer.from(fragment));
+      bytes += fragment.length;
       options.onProgress?.({ bytes, totalBytes: options.size, resumedBytes: 0 });
     });
     if (options.size !== undefined && options.size !== bytes) throw new Error("a file of another size than was said");
-    return Buffer.concat(pieces);
+    return Buffer.concat(fragments);
   }
 
   #store(name: string, content: Buffer, attributes: Readonly<Record<string, string>>): FileInfo {

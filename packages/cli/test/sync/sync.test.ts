@@ -88,7 +88,7 @@ describe("sync to a bucket", () => {
 
   it("deletes nothing and exits with 9 if a file fails", async () => {
     cluster.seed({ "files/www/z": "z" });
-    cluster.onPiece = (name) => {
+    cluster.onFragment = (name) => {
       if (name === "files/www/a") throw new QuorumError({ code: "quorum_unavailable", message: "too few answer" });
     };
     expect(await up("--delete")).toMatchObject({ code: 9, err: expect.stringContaining("nothing was deleted") });
@@ -123,9 +123,9 @@ describe("sync to a bucket", () => {
 
   it("leaves alone a file that another client changes during the sync", async () => {
     cluster.seed({ "files/www/a": "old", "files/www/z": "z" });
-    cluster.onPiece = (name) => {
+    cluster.onFragment = (name) => {
       if (name !== "files/www/a") return;
-      cluster.onPiece = () => undefined;
+      cluster.onFragment = () => undefined;
       cluster.seed({ "files/www/a": "theirs", "files/www/é": "theirs" });
     };
     const { code, err } = await up("--parallel", "1");
@@ -135,7 +135,7 @@ describe("sync to a bucket", () => {
   });
 
   it("stops trying when the cluster is unreachable, and says so", async () => {
-    cluster.onPiece = () => {
+    cluster.onFragment = () => {
       throw new QuorumError({ code: "unavailable", message: "nobody answers" });
     };
     const { code, err } = await up("--parallel", "1");
@@ -153,12 +153,12 @@ describe("sync to a bucket", () => {
 
   it("resumes an interrupted upload automatically", async () => {
     await bench.write({ "site/large": Buffer.alloc(17 * 1024 * 1024) });
-    cluster.onPiece = (name, bytes) => {
+    cluster.onFragment = (name, bytes) => {
       if (name.endsWith("large") && bytes > 1_000_000)
         throw new QuorumError({ code: "unavailable", message: "nobody" });
     };
     await up();
-    cluster.onPiece = () => undefined;
+    cluster.onFragment = () => undefined;
     expect(await up()).toMatchObject({ code: 0 });
     const [first, second] = cluster.puts.filter(({ name }) => name.endsWith("large")).map(({ options }) => options);
     expect(second).toMatchObject({ resume: true, requestId: first?.requestId });

@@ -27,16 +27,16 @@ export class DiskSpillFile implements SpillFile {
     this.#directory = directory;
   }
 
-  async append(pieces: readonly Uint8Array[]): Promise<void> {
+  async append(fragments: readonly Uint8Array[]): Promise<void> {
     const handle = await this.#open();
     const cipher = this.#cipherAt(this.#size);
-    const encrypted = pieces.map((piece) => cipher.update(piece));
+    const encrypted = fragments.map((fragment) => cipher.update(fragment));
     const { bytesWritten } = await handle.writev(encrypted, this.#size);
-    if (bytesWritten < pieces.reduce((sum, { length }) => sum + length, 0)) {
+    if (bytesWritten < fragments.reduce((sum, { length }) => sum + length, 0)) {
       throw new Error(`no space is left in ${this.#directory}`);
     }
     this.#size += bytesWritten;
-    for (const piece of pieces) this.#checksum = crc32c(piece, this.#checksum);
+    for (const fragment of fragments) this.#checksum = crc32c(fragment, this.#checksum);
   }
 
   async readInto(target: Uint8Array): Promise<void> {

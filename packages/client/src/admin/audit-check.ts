@@ -80,7 +80,7 @@ export class AuditChecker {
     return this.#gaps;
   }
 
-  /** @param file the file's name if this piece starts a new file; otherwise empty */
+  /** @param file the file's name if this fragment starts a new file; otherwise empty */
   add(file: string, content: Uint8Array): void {
     if (file !== "") {
       this.#endFile();

@@ -131,8 +131,8 @@ async function checkLogs(
   const readLog = async ({ node, holder, channel, log }: FoundLog): Promise<LogAnswer> => {
     const checker = new AuditChecker({ ...evidence, node, hasLeft: node !== holder });
     try {
-      const pieces = channel.serverStream(AuditServiceService.readAuditLog, { log }, call);
-      for await (const { file, content } of pieces) checker.add(file, content);
+      const fragments = channel.serverStream(AuditServiceService.readAuditLog, { log }, call);
+      for await (const { file, content } of fragments) checker.add(file, content);
       return { node, checker, ...(node !== holder && { keptBy: holder }) };
     } catch (thrown) {
       return { node, error: QuorumError.from(thrown) };

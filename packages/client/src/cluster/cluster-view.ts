@@ -154,15 +154,15 @@ export class ClusterView {
    */
   shardRoute(
     file: { readonly bucket: number; readonly ageMs: number },
-    piece: ChunkPiece,
+    chunkRef: ChunkPiece,
     offset: number,
   ): ShardRoute | undefined {
     const store = this.#stores.get(file.bucket);
-    const scheme = store && file.ageMs >= store.afterMs ? schemeOfChunk(store, piece) : undefined;
+    const scheme = store && file.ageMs >= store.afterMs ? schemeOfChunk(store, chunkRef) : undefined;
     const table = scheme && tableOf(this.#shardTables, scheme);
     // `crowded`: the cluster is too small for the scheme, so new chunks remain copies.
     if (!table || table.crowded) return undefined;
-    return shardRoute(scheme, shardHolders(table, piece), { chunkBytes: piece.bytes, offset });
+    return shardRoute(scheme, shardHolders(table, chunkRef), { chunkBytes: chunkRef.bytes, offset });
   }
 
   partitionOfChunk(upload: Uint8Array, index: number): number {

@@ -45,9 +45,9 @@ export async function encryptContent(
   const part = { number: 0, size: 0 };
   const encrypt = async (plaintext: ByteSource, sink: ByteSink): Promise<void> => {
     let storedBytes = 0;
-    await encrypted(plaintext, { dataKey, number: part.number, size, random }).writeTo((piece) => {
-      storedBytes += piece.length;
-      return sink(piece);
+    await encrypted(plaintext, { dataKey, number: part.number, size, random }).writeTo((fragment) => {
+      storedBytes += fragment.length;
+      return sink(fragment);
     });
     part.size = plaintextBytesIn(storedBytes);
   };

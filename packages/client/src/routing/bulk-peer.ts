@@ -4,8 +4,8 @@ import { Latency } from "./latency.js";
 // After a failure a node is avoided, since it may be restarting.
 const avoidance = { firstMs: 200, longestMs: 10_000 };
 
-// The speed (1 MiB/s) above which a link gets large pieces. At that speed a large piece takes at most a second, so
-// progress is still reported in time.
+// The speed (1 MiB/s) above which a link gets large fragments. At that speed a large fragment takes at most a second,
+// so progress is still reported in time.
 const fastBytesPerMs = 1049;
 
 export interface BulkPeerOptions {
@@ -30,7 +30,7 @@ export class BulkPeer {
   readonly firstByteLatency = new Latency();
   /** Chunks still being sent to this node that are already durable on a quorum. */
   stragglerCount = 0;
-  /** Whether the latest transfer was fast enough for large pieces. */
+  /** Whether the latest transfer was fast enough for large fragments. */
   isFast = false;
   /** Until this time, chunks that have a shard on this node are written as copies. */
   noShardsUntilMs = -Infinity;

@@ -1,6 +1,6 @@
 const tileBytes = 65_536;
 
-/** Deterministic bytes in which no two 64 KiB pieces are equal. */
+/** Deterministic bytes in which no two 64 KiB fragments are equal. */
 export function pattern(length: number, seed = 1): Uint8Array {
   const tile = Buffer.alloc(tileBytes);
   let state = seed;
@@ -14,6 +14,9 @@ export function pattern(length: number, seed = 1): Uint8Array {
 }
 
 /** Yields the bytes like a stream of unknown length. */
-export async function* inPieces(bytes: Uint8Array, pieceBytes: number): AsyncGenerator<Uint8Array, void, undefined> {
-  for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);
+export async function* inFragments(
+  bytes: Uint8Array,
+  fragmentBytes: number,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for (let at = 0; at < bytes.length; at += fragmentBytes) yield bytes.subarray(at, at + fragmentBytes);
 }

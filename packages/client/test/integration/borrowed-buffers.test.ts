@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { downloading } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
 
-const pieceBytes = 2 ** 20;
-const pieces = 9;
+const fragmentBytes = 2 ** 20;
+const fragments = 9;
 const marks = [1, 2, 3];
 let cluster;
 let client;
@@ -13,21 +13,21 @@ let client;
 const isAll = (mark, bytes) => Buffer.alloc(bytes.length, mark).equals(bytes);
 
 /** Lends one buffer again and again, and spoils it in between. */
-function lending(mark, onPiece = (_index) => undefined) {
-  const buffer = Buffer.alloc(pieceBytes);
+function lending(mark, onFragment = (_index) => undefined) {
+  const buffer = Buffer.alloc(fragmentBytes);
   return {
     async writeTo(sink) {
-      for (let index = 0; index < pieces; index += 1) {
+      for (let index = 0; index < fragments; index += 1) {
         await sink(buffer.fill(mark));
         buffer.fill(0xff);
-        onPiece(index);
+        onFragment(index);
       }
     },
   };
 }
 
 const put = (mark, content = lending(mark), options = {}) =>
-  client.put(`files/${mark}`, content, { size: pieces * pieceBytes, ...options });
+  client.put(`files/${mark}`, content, { size: fragments * fragmentBytes, ...options });
 
 async function read(mark, sink, options = {}) {
   await downloading(await client.read(`files/${mark}`, options), (content) => content.writeTo(sink));
@@ -35,7 +35,7 @@ async function read(mark, sink, options = {}) {
 
 /** Keeps the pools busy, and checks its own bytes. */
 async function traffic() {
-  for (const mark of marks.slice(1)) await read(mark, (piece) => expect(isAll(mark, piece)).toBe(true));
+  for (const mark of marks.slice(1)) await read(mark, (fragment) => expect(isAll(mark, fragment)).toBe(true));
 }
 
 beforeAll(async () => {
@@ -46,20 +46,20 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-test("a slow reader's piece stays its own while others are served", async () => {
+test("a slow reader's fragment stays its own while others are served", async () => {
   let turn = 0;
-  await read(1, async (piece) => {
+  await read(1, async (fragment) => {
     if ((turn += 1) <= 2) await Promise.all([traffic(), pause(300)]);
-    expect(isAll(1, piece)).toBe(true);
+    expect(isAll(1, fragment)).toBe(true);
   });
   expect(turn).toBeGreaterThan(2);
 });
 
-test("a piece stays unchanged after an abort, while its sink has it and after the sink has failed", async () => {
+test("a fragment stays unchanged after an abort, while its sink has it and after the sink has failed", async () => {
   const abort = new AbortController();
   let held;
-  const sink = async (piece) => {
-    held = piece;
+  const sink = async (fragment) => {
+    held = fragment;
     abort.abort();
     await traffic();
     throw new Error("the socket still has it");
@@ -71,10 +71,10 @@ test("a piece stays unchanged after an abort, while its sink has it and after th
 
 test("bytes from body and get belong to the program for good", async () => {
   const kept = [(await client.get("files/1")).content];
-  for await (const piece of (await client.read("files/1")).body) kept.push(piece);
+  for await (const fragment of (await client.read("files/1")).body) kept.push(fragment);
   await traffic();
-  expect(kept.reduce((sum, piece) => sum + piece.length, 0)).toBe(2 * pieces * pieceBytes);
-  expect(kept.every((piece) => isAll(1, piece))).toBe(true);
+  expect(kept.reduce((sum, fragment) => sum + fragment.length, 0)).toBe(2 * fragments * fragmentBytes);
+  expect(kept.every((fragment) => isAll(1, fragment))).toBe(true);
 });
 
 test("an upload that is aborted and repeated, while a DataNode dies, stores its own bytes only", async () => {

@@ -6,8 +6,8 @@ import { grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, startCluster } from "@quorumfs/test-support";
 
 const { copyChunk, readChunk, writeChunk } = ChunkServiceService;
-const pieces = [Buffer.alloc(4_300_000, "0123456789a"), Buffer.alloc(200_000, "abcdefg")] as const;
-const content = Buffer.concat(pieces);
+const fragments = [Buffer.alloc(4_300_000, "0123456789a"), Buffer.alloc(200_000, "abcdefg")] as const;
+const content = Buffer.concat(fragments);
 
 let cluster: Cluster;
 let fs: QuorumFs;
@@ -15,8 +15,8 @@ let fs: QuorumFs;
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 5, replicas: 3, superNode: { partitions: 16 } });
   fs = await cluster.client();
-  await fs.put("files/source", pieces[0], { attributes: { a: "1" } });
-  await fs.append("files/source", pieces[1]);
+  await fs.put("files/source", fragments[0], { attributes: { a: "1" } });
+  await fs.append("files/source", fragments[1]);
 });
 
 afterAll(() => cluster.close());

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
 import { chunkBytesMax, inlineBytesMax, mix32 } from "@quorumfs/core";
-import { type Cluster, inPieces, readAll, same, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { type Cluster, inFragments, readAll, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
 const seed = Number(process.env["SEED"] ?? 1);
 
@@ -50,7 +50,7 @@ describe.each(sizes)(`%d bytes (seed ${seed})`, (size) => {
   });
 
   test("can be uploaded from a stream of unknown length", async () => {
-    const { file } = await client.put(`${name}-stream`, inPieces(content, 100_003));
+    const { file } = await client.put(`${name}-stream`, inFragments(content, 100_003));
     expect([file.size, file.etag]).toEqual([size, sha256(content)]);
     expect(same((await client.get(`${name}-stream`)).content, content)).toBe("same");
   });

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "@jest/globals";
 import type { QuorumFs, UploadedPart } from "@quorumfs/client";
 import { chunkBytesMax } from "@quorumfs/core";
-import { type Cluster, inPieces, same, sample, sha256, startCluster } from "@quorumfs/test-support";
+import { type Cluster, inFragments, same, sample, sha256, startCluster } from "@quorumfs/test-support";
 
 let cluster: Cluster;
 let client: QuorumFs;
@@ -27,7 +27,7 @@ const contents = [sample(400_000, 1), sample(chunkBytesMax + 1, 2), sample(150_0
 const whole = Buffer.concat(contents);
 
 function part(number: number, from: QuorumFs = client): Promise<UploadedPart> {
-  const content = inPieces(contents[number - 1] ?? Buffer.alloc(0), 300_000);
+  const content = inFragments(contents[number - 1] ?? Buffer.alloc(0), 300_000);
   return from.uploads.part(name, { uploadId, number, content });
 }
 

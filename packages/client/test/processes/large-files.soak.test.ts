@@ -19,7 +19,7 @@ import {
   mebibyte,
   Program,
   sample,
-  samplePieces,
+  sampleFragments,
   startCluster,
   waitUntil,
 } from "@quorumfs/test-support";
@@ -50,9 +50,9 @@ async function digestOf(name: string): Promise<string> {
   const { file, body } = await client.read(name, { timeoutMs: 60_000 });
   const hash = createHash("sha256");
   let bytes = 0;
-  for await (const piece of body) {
-    hash.update(piece);
-    bytes += piece.byteLength;
+  for await (const fragment of body) {
+    hash.update(fragment);
+    bytes += fragment.byteLength;
   }
   const digest = hash.digest("hex");
   expect([bytes, digest]).toEqual([file.size, file.etag]);
@@ -61,7 +61,7 @@ async function digestOf(name: string): Promise<string> {
 
 function digestOfSample(size: number, sampleSeed: number): string {
   const hash = createHash("sha256");
-  for (const piece of samplePieces(size, sampleSeed)) hash.update(piece);
+  for (const fragment of sampleFragments(size, sampleSeed)) hash.update(fragment);
   return hash.digest("hex");
 }
 
@@ -87,7 +87,7 @@ describe("kill -9 in the middle of an upload", () => {
     const draw = (round: number, what: number, bound: number) => mix32(seed + round * 8 + what) % bound;
     const { replicas } = await client.put(name, "x");
     let digest = digestOfSample(uploadBytes, seed);
-    await client.put(name, samplePieces(uploadBytes, seed), { timeoutMs: 60_000 });
+    await client.put(name, sampleFragments(uploadBytes, seed), { timeoutMs: 60_000 });
     for (let round = 1; round <= kills; round += 1) {
       const next = digestOfSample(uploadBytes, seed + round);
       const atBytes = draw(round, 0, uploadBytes + 1);

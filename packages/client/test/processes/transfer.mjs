@@ -12,8 +12,8 @@ const [endpoint = "", name = "", bytes = "0", seed = "0", files = "1"] = process
 
 const zeros = Buffer.alloc(64 * 1024);
 
-/** The same bytes as `sample(size, seed)` of the tests, a piece at a time. */
-function* pieces(size, seedOfFile) {
+/** The same bytes as `sample(size, seed)` of the tests, a fragment at a time. */
+function* fragments(size, seedOfFile) {
   const key = createHash("sha256").update(`sample ${seedOfFile}`).digest().subarray(0, 16);
   const cipher = createCipheriv("aes-128-ctr", key, Buffer.alloc(16));
   for (let at = 0; at < size; at += zeros.length)
@@ -31,7 +31,7 @@ try {
   const before = process.platform === "linux" ? peakBytes() : 0;
   const put = async (fileName, seedOfFile) => {
     const options = { onProgress: (progress) => console.log(`progress ${progress.bytes}`), timeoutMs: 60_000 };
-    const { file } = await client.put(fileName, pieces(Number(bytes), seedOfFile), options);
+    const { file } = await client.put(fileName, fragments(Number(bytes), seedOfFile), options);
     console.log(`done ${file.version}`);
   };
   if (files === "1") await put(name, seed);

@@ -1,7 +1,7 @@
 /** Tests uploads and downloads that are interrupted, or whose nodes die, or whose files are overwritten. */
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Cluster, inPieces, mebibyte, readAll, same, sample, startCluster } from "@quorumfs/test-support";
+import { type Cluster, inFragments, mebibyte, readAll, same, sample, startCluster } from "@quorumfs/test-support";
 
 let cluster: Cluster;
 let client: QuorumFs;
@@ -17,9 +17,9 @@ const name = "files/large";
 
 /** Content that pauses at `at` until `allowed` resolves. */
 async function* heldBack(content: Uint8Array, at: number, allowed: Promise<unknown>): AsyncGenerator<Uint8Array> {
-  yield* inPieces(content.subarray(0, at), 256 * 1024);
+  yield* inFragments(content.subarray(0, at), 256 * 1024);
   await allowed;
-  yield* inPieces(content.subarray(at), 256 * 1024);
+  yield* inFragments(content.subarray(at), 256 * 1024);
 }
 
 describe("upload", () => {
@@ -86,10 +86,10 @@ test("an upload succeeds when a DataNode is killed halfway", async () => {
 /** Starts a download and waits for its first bytes. */
 async function startDownload(reader: QuorumFs, file: string): Promise<{ rest(): Promise<Buffer> }> {
   const { body } = await reader.read(file);
-  const pieces = body[Symbol.asyncIterator]();
-  const first = await pieces.next();
+  const fragments = body[Symbol.asyncIterator]();
+  const first = await fragments.next();
   if (first.done === true) throw new Error("the file is empty");
   return {
-    rest: async () => Buffer.concat([first.value, await readAll({ [Symbol.asyncIterator]: () => pieces })]),
+    rest: async () => Buffer.concat([first.value, await readAll({ [Symbol.asyncIterator]: () => fragments })]),
   };
 }

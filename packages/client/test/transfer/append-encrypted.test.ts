@@ -9,7 +9,7 @@ const sum = (sizes: number[]) => sizes.reduce((a, b) => a + b, 0);
 test.each([
   ["lines", (round: number) => 40 + (round % 50), 20],
   ["ever shorter lines", (round: number) => 2000 - round, 20],
-  ["large pieces that all differ", (round: number) => 5 * mib + round, 256],
+  ["large fragments that all differ", (round: number) => 5 * mib + round, 256],
 ])("appends of %s keep the list of parts short, and rewrite each byte only a few times", (_, sizeIn, partsMax) => {
   let [runs, total, written, longest] = [[], 0, 0, 0];
   for (let round = 0; round < 1500; round += 1) {

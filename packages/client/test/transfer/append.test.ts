@@ -5,7 +5,7 @@ import { connect, type QuorumFs } from "../../src/index.js";
 import { mergeableTail } from "../../src/transfer/write/append-base.js";
 import { errorResult, sha256, superNodeAddress } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
-import { inPieces, pattern } from "../fakes/pattern.js";
+import { inFragments, pattern } from "../fakes/pattern.js";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
@@ -67,18 +67,18 @@ describe("append", () => {
     const { fs, settle } = bench;
     const whole = pattern(before + added);
     if (before > 0) await settle(fs.put("files/x", whole.subarray(0, before)));
-    await settle(fs.append("files/x", inPieces(whole.subarray(before), 300_000)));
+    await settle(fs.append("files/x", inFragments(whole.subarray(before), 300_000)));
     await expectContent(whole);
   });
 
   it("many small appends leave few chunks, and read only what they merge", async () => {
     const { fs, settle } = bench;
-    const piece = 110 * kibibyte;
-    const whole = pattern(40 * piece);
+    const fragment = 110 * kibibyte;
+    const whole = pattern(40 * fragment);
     let chunksMax = 0;
-    for (let at = 0; at < whole.length; at += piece) {
-      await settle(fs.append("files/x", whole.subarray(at, at + piece)));
-      if (at < 2 * piece) continue;
+    for (let at = 0; at < whole.length; at += fragment) {
+      await settle(fs.append("files/x", whole.subarray(at, at + fragment)));
+      if (at < 2 * fragment) continue;
       const { extents } = manifest();
       chunksMax = Math.max(
         chunksMax,
@@ -116,9 +116,9 @@ describe("append", () => {
 
   it("concurrent appends by one client all land in order", async () => {
     const { fs, settle } = bench;
-    const pieces = Array.from({ length: 12 }, (_, index) => pattern(20 * kibibyte, index + 1));
-    await settle(Promise.all(pieces.map((piece) => fs.append("files/x", piece))));
-    await expectContent(Buffer.concat(pieces));
+    const fragments = Array.from({ length: 12 }, (_, index) => pattern(20 * kibibyte, index + 1));
+    await settle(Promise.all(fragments.map((fragment) => fs.append("files/x", fragment))));
+    await expectContent(Buffer.concat(fragments));
   });
 
   it("concurrent appends by several clients all land intact", async () => {
@@ -133,16 +133,17 @@ describe("append", () => {
       };
       clients.push(await clock.settle(connect({ endpoints: [superNodeAddress], network, clock, random })));
     }
-    const pieces = clients.map((_, index) => pattern(300 * kibibyte, index + 1));
-    await settle(Promise.all(clients.map((client, index) => client.append("files/x", pieces[index] ?? ""))));
+    const fragments = clients.map((_, index) => pattern(300 * kibibyte, index + 1));
+    await settle(Promise.all(clients.map((client, index) => client.append("files/x", fragments[index] ?? ""))));
     const large = pattern(5 * mebibyte, 9);
     const small = pattern(10, 10);
     await settle(
-      Promise.all([clients[0]?.append("files/x", inPieces(large, mebibyte)), clients[1]?.append("files/x", small)]),
+      Promise.all([clients[0]?.append("files/x", inFragments(large, mebibyte)), clients[1]?.append("files/x", small)]),
     );
     const { content, file } = await settle(bench.fs.get("files/x"));
     expect(file.size).toBe(5 * 300 * kibibyte + large.length + small.length);
-    for (const piece of [...pieces, large]) expect(Buffer.from(content).includes(Buffer.from(piece))).toBe(true);
+    for (const fragment of [...fragments, large])
+      expect(Buffer.from(content).includes(Buffer.from(fragment))).toBe(true);
     for (const client of clients) await client.close();
   });
 
@@ -162,7 +163,7 @@ describe("append", () => {
         other = fs.put("files/x", "short");
         return errorResult(ErrorCode.ERROR_CODE_PRECONDITION_FAILED, { currentVersion: 99 });
       };
-      await settle(fs.append("files/x", inPieces(added, mebibyte)));
+      await settle(fs.append("files/x", inFragments(added, mebibyte)));
       await settle(Promise.resolve(other));
       const { content } = await settle(fs.get("files/x"));
       expect(Buffer.compare(content, Buffer.concat([Buffer.from("short"), added]))).toBe(0);
@@ -182,7 +183,7 @@ describe("append", () => {
         refused += 1;
         return errorResult(ErrorCode.ERROR_CODE_PRECONDITION_FAILED);
       };
-      await settle(fs.append("files/x", inPieces(added, mebibyte)));
+      await settle(fs.append("files/x", inFragments(added, mebibyte)));
       await expectContent(added);
       const ids = cluster.operations.flatMap(({ request: { operation } }) =>
         operation?.$case === "put" ? [Buffer.from(operation.value.mutation?.requestId ?? []).toString("hex")] : [],

@@ -8,7 +8,7 @@ import { ChunkWrite } from "../../src/transfer/write/stream.js";
 const kib = 1024;
 
 /**
- * @returns the sizes of the pieces that are sent, in KiB; what `onProgress` gets; and a way to answer as the replica
+ * @returns the sizes of the fragments that are sent, in KiB; what `onProgress` gets; and a way to answer as the replica
  */
 function startWrite(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib: number }) {
   const progress: number[] = [];
@@ -31,8 +31,8 @@ function startWrite(options: { isBulk: boolean; lastMebibyteMs: number; chunkKib
   return { sent, progress, answer };
 }
 
-/** The pieces that are sent before and after `proceed`. */
-function piecesSent(options: Parameters<typeof startWrite>[0]) {
+/** The fragments that are sent before and after `proceed`. */
+function fragmentsSent(options: Parameters<typeof startWrite>[0]) {
   const { sent, answer } = startWrite(options);
   const before = sent.splice(0);
   answer({ step: { $case: "proceed", value: {} } });
@@ -40,12 +40,12 @@ function piecesSent(options: Parameters<typeof startWrite>[0]) {
 }
 
 test.each([
-  ["gRPC gets small pieces after proceed", false, 10, 300, { before: [], after: [256, 44] }],
-  ["a fast bulk connection gets large pieces", true, 10, 1500, { before: [], after: [1024, 476] }],
-  ["a slow bulk connection gets small pieces", true, 8000, 300, { before: [], after: [256, 44] }],
-  ["a chunk of one piece does not wait for proceed", true, 10, 300, { before: [300], after: [] }],
+  ["gRPC gets small fragments after proceed", false, 10, 300, { before: [], after: [256, 44] }],
+  ["a fast bulk connection gets large fragments", true, 10, 1500, { before: [], after: [1024, 476] }],
+  ["a slow bulk connection gets small fragments", true, 8000, 300, { before: [], after: [256, 44] }],
+  ["a chunk of one fragment does not wait for proceed", true, 10, 300, { before: [300], after: [] }],
 ])("%s", (_name, isBulk, lastMebibyteMs, chunkKib, expected) => {
-  expect(piecesSent({ isBulk, lastMebibyteMs, chunkKib })).toEqual(expected);
+  expect(fragmentsSent({ isBulk, lastMebibyteMs, chunkKib })).toEqual(expected);
 });
 
 test("a replica's reports count as progress after the stream has taken the whole chunk", () => {

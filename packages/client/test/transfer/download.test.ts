@@ -42,9 +42,9 @@ function isContent(bytes: Uint8Array, from = 0): boolean {
 }
 
 async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of body) pieces.push(piece);
-  return Buffer.concat(pieces);
+  const fragments: Uint8Array[] = [];
+  for await (const fragment of body) fragments.push(fragment);
+  return Buffer.concat(fragments);
 }
 
 /** Bytes that were asked for, of all nodes. */
@@ -76,7 +76,7 @@ describe("download", () => {
     expect(asking()).toBe(16 + 64);
   });
 
-  it("gives paused readers small pieces once they hold too much, and lets them go on where they stopped", async () => {
+  it("gives paused readers small fragments once they hold too much, and lets them go on where they stopped", async () => {
     const { fs, settle, cluster } = bench;
     const paused = [];
     for (let offset = 0; offset < 140; offset += 1) {
@@ -108,9 +108,9 @@ describe("download", () => {
 
   it("writeTo passes all bytes in order, and can be used only once", async () => {
     const read = await bench.settle(bench.fs.read("files/x"));
-    const pieces: Buffer[] = [];
-    await bench.settle(read.writeTo((bytes) => void pieces.push(Buffer.from(bytes))));
-    expect(Buffer.concat(pieces).equals(content)).toBe(true);
+    const fragments: Buffer[] = [];
+    await bench.settle(read.writeTo((bytes) => void fragments.push(Buffer.from(bytes))));
+    expect(Buffer.concat(fragments).equals(content)).toBe(true);
     await expect(read.writeTo(() => undefined)).rejects.toMatchObject({ code: "invalid_argument" });
     expect(() => read.body).toThrow("only once");
   });
@@ -204,7 +204,7 @@ describe("download", () => {
     const { body } = await settle(fs.read("files/x", { timeoutMs: 2000 }));
     const taken: Uint8Array[] = [];
     const reading = (async () => {
-      for await (const piece of body) taken.push(piece);
+      for await (const fragment of body) taken.push(fragment);
     })();
     await expect(settle(reading)).rejects.toMatchObject({ code: "corrupt" });
     const bytes = Buffer.concat(taken);
@@ -225,7 +225,7 @@ describe("download", () => {
     expect(nodes.map((id) => chunks(id).open)).toEqual([0, 0, 0]);
   });
 
-  it("waits beyond its timeout for a piece whose blocks keep arriving", async () => {
+  it("waits beyond its timeout for a fragment whose blocks keep arriving", async () => {
     const { fs, settle, cluster, chunks } = bench;
     for (const id of nodes) chunks(id).onRead = () => "mute";
     const failedAtMs = fs.get("files/x", { timeoutMs: 10_000 }).catch(() => cluster.clock.nowMs());

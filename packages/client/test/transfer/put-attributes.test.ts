@@ -3,15 +3,15 @@ import { QuorumError } from "@quorumfs/core";
 import type { FileContent, StoredContent } from "../../src/index.js";
 import { sha256 } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
-import { inPieces, pattern } from "../fakes/pattern.js";
+import { inFragments, pattern } from "../fakes/pattern.js";
 
 const large = pattern(5_000_000);
 const small = pattern(1000);
 
 const contents: [string, Uint8Array, () => FileContent][] = [
   ["small, in memory", small, () => small],
-  ["small, a stream", small, () => inPieces(small, 100)],
-  ["in chunks", large, () => inPieces(large, 65_000)],
+  ["small, a stream", small, () => inFragments(small, 100)],
+  ["in chunks", large, () => inFragments(large, 65_000)],
 ];
 
 let bench: Bench;

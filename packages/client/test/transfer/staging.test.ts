@@ -8,13 +8,13 @@ import { pattern } from "../fakes/pattern.js";
 
 const mebibyte = 1024 * 1024;
 const content = pattern(3 * mebibyte);
-const pieceBytes = 250_001;
+const fragmentBytes = 250_001;
 /** So many uploads need more than the 64 MiB that they may take together. */
 const crowd = 24;
 /** Buffers that are used again, because fresh memory costs more than all else here. */
 const targets: Buffer[] = [];
 
-/** How long a source needs for its next piece. */
+/** How long a source needs for its next fragment. */
 type PauseMs = number | (() => number);
 
 /** @param lateMs how long a busy event loop delays the timers of the staging area */
@@ -28,14 +28,14 @@ function stagingFor(isSizeKnown: boolean, lateMs = 0) {
     seen.files += 1;
     seen.openFiles += 1;
     return {
-      append: async (pieces) => {
+      append: async (fragments) => {
         await pause(70);
         if (disk.isFull) throw new Error("the disk is full");
-        stored.push(Buffer.concat(pieces));
+        stored.push(Buffer.concat(fragments));
       },
       readInto: async (target) => {
         let at = 0;
-        for (const piece of stored) at += piece.copy(target, at);
+        for (const fragment of stored) at += fragment.copy(target, at);
       },
       close: () => void (seen.openFiles -= 1),
     };
@@ -49,8 +49,8 @@ function stagingFor(isSizeKnown: boolean, lateMs = 0) {
     const bytes = content.subarray(index);
     const chunk = new StagedChunk(staging, { lifetime, timeoutMs: 30_000 }, isSizeKnown ? bytes.length : undefined);
     try {
-      for (let at = 0; at < bytes.length; at += pieceBytes) {
-        await chunk.append(bytes.subarray(at, at + pieceBytes));
+      for (let at = 0; at < bytes.length; at += fragmentBytes) {
+        await chunk.append(bytes.subarray(at, at + fragmentBytes));
         seen.peakBytes = Math.max(seen.peakBytes, staging.takenBytes);
         await lifetime.race(pause(typeof pauseMs === "number" ? pauseMs : pauseMs()));
       }

@@ -5,7 +5,7 @@ import { decodeManifest } from "@quorumfs/rpc";
 import type { TransferProgress } from "../../src/index.js";
 import { errorResult, sha256 } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
-import { inPieces, pattern } from "../fakes/pattern.js";
+import { inFragments, pattern } from "../fakes/pattern.js";
 
 const mebibyte = 1024 * 1024;
 const chunkBytes = 4 * mebibyte;
@@ -40,7 +40,7 @@ describe("upload", () => {
     ["bytes in memory", () => twoChunks],
     ["a Blob", () => new Blob([twoChunks])],
     ["a web stream", () => new Blob([twoChunks]).stream()],
-    ["an async iterable", () => inPieces(twoChunks, 65_000)],
+    ["an async iterable", () => inFragments(twoChunks, 65_000)],
     ["an iterable", () => [twoChunks.subarray(0, 3_000_000), twoChunks.subarray(3_000_000)]],
   ])("stores content from %s", async (_what, make) => {
     const { fs, settle } = bench;
@@ -61,7 +61,7 @@ describe("upload", () => {
         return new Promise((resolve) => endings.push(resolve));
       },
       writeTo: async (sink) => {
-        for await (const piece of inPieces(content, 65_000)) await sink(piece);
+        for await (const fragment of inFragments(content, 65_000)) await sink(fragment);
         throw new Error("disconnected");
       },
     };
@@ -80,7 +80,7 @@ describe("upload", () => {
 
   it.each([0, 1, 131_072])("sends a stream of %i bytes in a single call", async (length) => {
     const { fs, settle, chunks } = bench;
-    await settle(fs.put("files/x", inPieces(content.subarray(0, length), 10_000)));
+    await settle(fs.put("files/x", inFragments(content.subarray(0, length), 10_000)));
     expect(equal(await contentOf("files/x"), content.subarray(0, length))).toBe(true);
     expect(chunks(1).offered).toHaveLength(0);
   });
@@ -297,7 +297,7 @@ describe("upload", () => {
     it.each(["put", "append"] as const)("%s does not wait for their slow sources", async (method) => {
       const others = slowPuts([4000, 60_000], method);
       await bench.cluster.clock.advance(100);
-      await bench.settle(bench.fs[method]("files/x", inPieces(content.subarray(0, chunkBytes + 9), 100_000)));
+      await bench.settle(bench.fs[method]("files/x", inFragments(content.subarray(0, chunkBytes + 9), 100_000)));
       expect(bench.cluster.clock.nowMs()).toBeLessThan(1000);
       await bench.settle(others);
       expect(equal(await contentOf("files/x"), content.subarray(0, chunkBytes + 9))).toBe(true);
@@ -314,9 +314,9 @@ describe("upload", () => {
   it("commits nothing if the content does not have the given size", async () => {
     const { fs, settle, files } = bench;
     const options = { size: twoChunks.length };
-    const less = settle(fs.put("files/x", inPieces(twoChunks.subarray(1), 65_536), options));
+    const less = settle(fs.put("files/x", inFragments(twoChunks.subarray(1), 65_536), options));
     await expect(less).rejects.toMatchObject({ code: "invalid_argument" });
-    const more = settle(fs.put("files/x", inPieces(pattern(twoChunks.length + 1), 65_536), options));
+    const more = settle(fs.put("files/x", inFragments(pattern(twoChunks.length + 1), 65_536), options));
     await expect(more).rejects.toMatchObject({ code: "invalid_argument" });
     expect(files.applied).toBe(0);
   });
@@ -325,7 +325,7 @@ describe("upload", () => {
     const { fs, settle, files, chunks } = bench;
     const broken = new Error("the pipe broke");
     async function* source(): AsyncGenerator<Uint8Array> {
-      yield* inPieces(twoChunks, 1_000_000);
+      yield* inFragments(twoChunks, 1_000_000);
       throw broken;
     }
     await expect(settle(fs.put("files/x", source()))).rejects.toMatchObject({ cause: broken });
@@ -408,7 +408,7 @@ describe("upload", () => {
     }
     const seen: TransferProgress[] = [];
     const onProgress = (progress: TransferProgress): void => void seen.push(progress);
-    await settle(fs.put("files/x", inPieces(content, 100_000), { requestId, resume: true, onProgress }));
+    await settle(fs.put("files/x", inFragments(content, 100_000), { requestId, resume: true, onProgress }));
     expect(equal(await contentOf("files/x"), content)).toBe(true);
     expect(
       chunks(1)
@@ -439,7 +439,7 @@ describe("upload", () => {
       chunks(3).onWrite = () => "store";
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE, { message: "chunk 0 is on 1 of 2" });
     };
-    await settle(fs.put("files/x", inPieces(content, 65_536)));
+    await settle(fs.put("files/x", inFragments(content, 65_536)));
     expect(refused).toBe(1);
     expect([0, 1, 2, 3].map((index) => copiesOf(index) >= 2)).toEqual([true, true, true, true]);
     expect(equal(await contentOf("files/x"), content)).toBe(true);
@@ -458,7 +458,7 @@ describe("upload", () => {
       chunks(3).onWrite = () => "store";
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE);
     };
-    await settle(fs.put("files/x", inPieces(twoChunks, 65_536)));
+    await settle(fs.put("files/x", inFragments(twoChunks, 65_536)));
     expect(attempts).toBe(3);
     expect(equal(await contentOf("files/x"), twoChunks)).toBe(true);
     attempts = 0;
@@ -470,7 +470,7 @@ describe("upload", () => {
       for (const id of [1, 2, 3]) chunks(id).stored.clear();
       return errorResult(ErrorCode.ERROR_CODE_UNAVAILABLE);
     };
-    const lost = settle(fs.put("files/x", inPieces(twoChunks, 65_536)));
+    const lost = settle(fs.put("files/x", inFragments(twoChunks, 65_536)));
     await expect(lost).rejects.toMatchObject({ code: "unknown_outcome" });
   });
 

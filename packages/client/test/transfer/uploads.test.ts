@@ -6,7 +6,7 @@ import type { UploadedPart } from "../../src/index.js";
 import { etagOfParts } from "../../src/transfer/write/complete.js";
 import { errorResult, sha256 } from "../fakes/fake-cluster.js";
 import { type Bench, openBench } from "../fakes/open-client.js";
-import { inPieces, pattern } from "../fakes/pattern.js";
+import { inFragments, pattern } from "../fakes/pattern.js";
 
 const uploadId = "0123456789abcdef".repeat(2);
 const name = "files/x";
@@ -22,7 +22,7 @@ afterEach(async () => {
 });
 
 function store(number: number, content: Uint8Array): Promise<UploadedPart> {
-  return bench.settle(bench.fs.uploads.part(name, { uploadId, number, content: inPieces(content, 700_000) }));
+  return bench.settle(bench.fs.uploads.part(name, { uploadId, number, content: inFragments(content, 700_000) }));
 }
 
 function complete(parts: readonly UploadedPart[], options = {}) {

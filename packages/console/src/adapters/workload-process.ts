@@ -63,8 +63,8 @@ export function startWorkloadProcess(options: {
   };
   process.prependListener("exit", killWithParent);
   let output = "";
-  child.stdout.setEncoding("utf8").on("data", (piece: string) => {
-    if (output.length < outputBytesMax) output += piece;
+  child.stdout.setEncoding("utf8").on("data", (fragment: string) => {
+    if (output.length < outputBytesMax) output += fragment;
   });
   let lastLine: string | undefined;
   createInterface({ input: child.stderr }).on("line", (line) => {

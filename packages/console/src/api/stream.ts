@@ -22,7 +22,7 @@ export type HiddenPart = "activity" | "events" | "layout";
  * reading is disconnected; a hidden tab closes its stream.
  */
 export interface StreamEvents {
-  /** The last 15 minutes, in pieces. */
+  /** The last 15 minutes, in fragments. */
   history: History;
   /** The second that has just ended. */
   sample: LiveSample;
@@ -37,12 +37,12 @@ export interface StreamEvents {
   key: OwnKey;
 }
 
-/** A piece of history. A piece with `from: 0` starts a new history. */
+/** A fragment of history. A fragment with `from: 0` starts a new history. */
 export interface History {
   /** The index of the first of these samples in the whole history. */
   readonly from: number;
   /** In order of time, without `buckets` and `hotFiles`. */
   readonly samples: readonly LiveSample[];
-  /** More pieces follow. */
+  /** More fragments follow. */
   readonly more: boolean;
 }

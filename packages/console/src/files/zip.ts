@@ -1,6 +1,6 @@
 /**
  * Writes a ZIP file without compression, as in PKWARE's APPNOTE 6.3. An entry's CRC-32 follows its content, so that
- * each piece can be passed on as it comes. The libraries for this read streams, and compute the CRC byte by byte.
+ * each fragment can be passed on as it comes. The libraries for this read streams, and compute the CRC byte by byte.
  *
  * A reader of streams, such as Java's ZipInputStream, refuses such an entry unless its content shows where it ends. So
  * the content is a DEFLATE stream of uncompressed blocks (RFC 1951, 3.2.4), which costs five bytes for each block.
@@ -81,12 +81,12 @@ export class ZipWriter {
   /** @returns the CRC-32 */
   async #writeBlocks(content: ByteSource, size: number): Promise<number> {
     let [crc, writtenBytes] = [0, 0];
-    await content.writeTo(async (piece) => {
-      crc = crc32(piece, crc);
-      for (let at = 0; at < piece.length;) {
+    await content.writeTo(async (fragment) => {
+      crc = crc32(fragment, crc);
+      for (let at = 0; at < fragment.length;) {
         const bytesInBlock = writtenBytes % block.bytesMax;
         if (bytesInBlock === 0) await this.#write(blockHeader(size - writtenBytes));
-        const part = piece.subarray(at, at + block.bytesMax - bytesInBlock);
+        const part = fragment.subarray(at, at + block.bytesMax - bytesInBlock);
         await this.#write(part);
         at += part.length;
         writtenBytes += part.length;

@@ -53,7 +53,7 @@ export class SampleHistory {
    *
    * @returns their JSON, and the number of the next sample
    */
-  readPiece(from: number, charactersMax: number): { readonly json: string; readonly to: number } {
+  readFragment(from: number, charactersMax: number): { readonly json: string; readonly to: number } {
     const texts: string[] = [];
     let characters = 0;
     for (const text of this.#texts.slice(from - this.#first)) {

@@ -4,14 +4,14 @@ import type { StreamEvents } from "../api/index.js";
 import type { SampleHistory } from "./sample-history.js";
 
 /**
- * The most that is buffered for a tab, besides one piece of history. That is minutes of data, so only a stalled tab
+ * The most that is buffered for a tab, besides one fragment of history. That is minutes of data, so only a stalled tab
  * reaches it.
  */
 export const waitingBytesMax = 1024 * 1024;
 /** A tab that reads nothing for this long is gone or asleep. Browsers reconnect automatically. */
 const stalledMsMax = 30_000;
-/** The next piece is sent only once this one has drained. */
-const pieceCharactersMax = 128 * 1024;
+/** The next fragment is sent only once this one has drained. */
+const fragmentCharactersMax = 128 * 1024;
 
 export interface TabOptions {
   readonly response: ServerResponse;
@@ -90,7 +90,7 @@ export class Tab {
     const { history, response } = this.#options;
     while (this.#nextSample !== undefined && !this.#isClosed) {
       const from = Math.max(this.#nextSample, history.first);
-      const { json, to } = history.readPiece(from, pieceCharactersMax);
+      const { json, to } = history.readFragment(from, fragmentCharactersMax);
       const more = to < history.end;
       this.#nextSample = more ? to : undefined;
       const index = this.#sentSamples;

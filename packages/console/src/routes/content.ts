@@ -10,7 +10,7 @@ import type { IncomingMessage } from "node:http";
 import type { GetOptions, QuorumFs, ReadResult } from "@quorumfs/client";
 import { type ByteSink, type ByteSource, invalidArgument, plaintextSizeOf, QuorumError, Shares } from "@quorumfs/core";
 import { contentTypeOfName, downloading, lendOnce, readerGone, streamSink } from "@quorumfs/platform";
-import { piecesOf, Refusal } from "@quorumfs/service/http";
+import { fragmentsOf, Refusal } from "@quorumfs/service/http";
 import type { DeletedFile, StoredFile } from "../api/index.js";
 import { pdfHeaders, previewTypeOf } from "../files/preview.js";
 import { fileView, voteView } from "../views/file-view.js";
@@ -225,7 +225,7 @@ function sizeOf({ headers }: IncomingMessage): number | undefined {
 function contentOf(request: IncomingMessage): ByteSource {
   return {
     async writeTo(sink) {
-      for await (const piece of piecesOf(request)) await lendOnce([piece], sink);
+      for await (const fragment of fragmentsOf(request)) await lendOnce([fragment], sink);
       if (!request.complete) throw new QuorumError({ code: "cancelled", message: "the upload ended early" });
     },
   };

@@ -25,7 +25,7 @@ beforeAll(async () => {
   home = await temporaryDirectory("quorumfs-zip-");
   archive = join(home.path, "all.zip");
   await using output = await open(archive, "w");
-  const zip = new ZipWriter((piece) => output.appendFile(piece));
+  const zip = new ZipWriter((fragment) => output.appendFile(fragment));
   for (const [name, content] of Object.entries({ "empty/": Buffer.alloc(0), ...files }))
     await zip.add({ name, modifiedAt, size: content.length }, iteratedSource([content]));
   await zip.end();
@@ -57,8 +57,8 @@ describeWith("jar")("Java's ZipInputStream", () => {
     const [listed, exit] = [text(jar.stdout), once(jar, "exit")];
     const zip = new ZipWriter(streamSink(jar.stdin));
     const zeros = Buffer.alloc(2 ** 20);
-    const pieces = Array.from({ length: 4096 }, (_, at) => zeros.subarray(0, size - at * zeros.length));
-    await zip.add({ name: "large", modifiedAt, size }, iteratedSource(pieces));
+    const fragments = Array.from({ length: 4096 }, (_, at) => zeros.subarray(0, size - at * zeros.length));
+    await zip.add({ name: "large", modifiedAt, size }, iteratedSource(fragments));
     await zip.add({ name: "next", modifiedAt, size: 1 }, iteratedSource([Buffer.from("!")]));
     await zip.end();
     jar.stdin.end();

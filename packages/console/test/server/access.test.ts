@@ -95,7 +95,7 @@ describe("access: on loopback, without a token", () => {
       const socket = await openSocket(page.url);
       const ended = new Promise<void>((resolve) => socket.on("close", () => resolve()));
       let answer = "";
-      socket.on("data", (piece: Buffer) => (answer += piece.toString("latin1")));
+      socket.on("data", (fragment: Buffer) => (answer += fragment.toString("latin1")));
       socket.on("error", () => undefined);
       socket.write(text);
       await ended;

@@ -86,7 +86,7 @@ describe("page", () => {
     // Use a raw socket, because HTTP clients would normalize the path.
     const socket = await openSocket(page.url);
     let answer = "";
-    socket.on("data", (piece: Buffer) => (answer += piece.toString("latin1")));
+    socket.on("data", (fragment: Buffer) => (answer += fragment.toString("latin1")));
     const ended = new Promise<void>((resolve) => socket.on("close", () => resolve()));
     socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
     await ended;

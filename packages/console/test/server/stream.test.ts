@@ -46,7 +46,7 @@ describe("stream", () => {
     await waitUntil("some seconds are over", () => first.all("sample").length >= 2);
     await using second = await EventStream.open(url);
     await waitUntil("it is told", () => second.all("history").some(({ more }) => !more));
-    const samples = second.all("history").flatMap((piece) => piece.samples);
+    const samples = second.all("history").flatMap((fragment) => fragment.samples);
     expect(samples.length).toBeGreaterThanOrEqual(2);
     expect(second.all("history")[0]?.from).toBe(0);
     const times = samples.map(({ atMs }) => atMs);

@@ -39,9 +39,9 @@ function beginUpload(name: string, size?: number): { asked: ClientRequest; answe
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  for await (const piece of response as AsyncIterable<Buffer>) pieces.push(piece);
-  return Buffer.concat(pieces).toString("utf8");
+  const fragments: Buffer[] = [];
+  for await (const fragment of response as AsyncIterable<Buffer>) fragments.push(fragment);
+  return Buffer.concat(fragments).toString("utf8");
 }
 
 function open(name: string): Promise<IncomingMessage> {
@@ -70,24 +70,24 @@ describe("transfers", () => {
   });
 
   test("streams a large upload and download without buffering them", async () => {
-    const piece = randomBytes(MiB);
-    const pieces = 160;
+    const fragment = randomBytes(MiB);
+    const fragments = 160;
     const hash = createHash("sha256");
-    for (let index = 0; index < pieces; index += 1) hash.update(piece);
+    for (let index = 0; index < fragments; index += 1) hash.update(fragment);
     const etag = hash.digest("hex");
     // An earlier upload has reserved the shared buffers, which count in full although little of them is touched.
     const baseline = process.memoryUsage().arrayBuffers;
     let most = 0;
     function* content(): Generator<Buffer> {
-      for (let index = 0; index < pieces; index += 1) {
+      for (let index = 0; index < fragments; index += 1) {
         most = Math.max(most, process.memoryUsage().arrayBuffers);
-        yield piece;
+        yield fragment;
       }
     }
     const { asked, answer } = beginUpload("huge");
     await pipeline(Readable.from(content()), asked);
     const stored = JSON.parse(await textOf(await answer)) as StoredFile;
-    expect(stored.file).toMatchObject({ size: pieces * MiB, etag });
+    expect(stored.file).toMatchObject({ size: fragments * MiB, etag });
     const back = createHash("sha256");
     for await (const chunk of (await open("huge")) as AsyncIterable<Buffer>) {
       most = Math.max(most, process.memoryUsage().arrayBuffers);
@@ -145,7 +145,7 @@ describe("transfers", () => {
     // Another file gets through while this download is stalled by backpressure.
     await client.put("files/meanwhile", randomBytes(4 * MiB));
     let bytes = 0;
-    for await (const piece of response as AsyncIterable<Buffer>) bytes += piece.length;
+    for await (const fragment of response as AsyncIterable<Buffer>) bytes += fragment.length;
     expect(bytes).toBe(largeBytes);
   });
 

@@ -132,14 +132,14 @@ describe("hub", () => {
 });
 
 describe("sample history", () => {
-  test("keeps fifteen minutes without duplicates, and returns them in pieces of limited size", () => {
+  test("keeps fifteen minutes without duplicates, and returns them in fragments of limited size", () => {
     const history = new SampleHistory();
     for (let second = 1; second <= historySeconds + 10; second += 1) history.add(sampleAt(second * 1000));
     expect(history.add(sampleAt((historySeconds + 10) * 1000))).toBe(false);
     expect([history.first, history.end]).toEqual([10, historySeconds + 10]);
     let seen = 0;
     for (let from = history.first; from < history.end;) {
-      const { json, to } = history.readPiece(from, 4096);
+      const { json, to } = history.readFragment(from, 4096);
       const samples = JSON.parse(json) as LiveSample[];
       expect(json.length).toBeLessThan(5000);
       expect(samples[0]?.atMs).toBe((from + 1) * 1000);
@@ -148,7 +148,7 @@ describe("sample history", () => {
       from = to;
     }
     expect(seen).toBe(historySeconds);
-    expect(history.readPiece(history.first, 1).to).toBe(history.first + 1);
-    expect(history.readPiece(history.end, 1)).toEqual({ json: "[]", to: history.end });
+    expect(history.readFragment(history.first, 1).to).toBe(history.first + 1);
+    expect(history.readFragment(history.end, 1)).toEqual({ json: "[]", to: history.end });
   });
 });

@@ -33,7 +33,7 @@ const pollEveryMs = 10_000;
 type Handlers = { readonly [K in keyof StreamEvents]: (data: StreamEvents[K]) => void };
 
 const handlers: Handlers = {
-  history: (piece) => addHistory(piece.samples),
+  history: (fragment) => addHistory(fragment.samples),
   sample: addSample,
   events: (page) => addEvents(page.events),
   nodes: (view) => cluster(view),

@@ -1,8 +1,8 @@
 /**
- * Computes the CRC-32C of two concatenated pieces from the CRCs of the pieces, so that a chunk's checksum follows from
- * its block checksums without a second pass over the bytes. A CRC is a remainder modulo a polynomial, and appending
- * bytes multiplies it by a power of x. The method is Mark Adler's from zlib (`crc32_combine`), with Castagnoli's
- * polynomial.
+ * Computes the CRC-32C of two concatenated fragments from the CRCs of the fragments, so that a chunk's checksum follows
+ * from its block checksums without a second pass over the bytes. A CRC is a remainder modulo a polynomial, and
+ * appending bytes multiplies it by a power of x. The method is Mark Adler's from zlib (`crc32_combine`), with
+ * Castagnoli's polynomial.
  */
 import { blockBytes } from "./manifest.js";
 
@@ -15,9 +15,9 @@ const one = 0x8000_0000;
 const squares: readonly number[] = squaresOfX();
 
 /**
- * @param first CRC-32C of the first piece
- * @param second CRC-32C of the second piece
- * @param secondBytes length of the second piece
+ * @param first CRC-32C of the first fragment
+ * @param second CRC-32C of the second fragment
+ * @param secondBytes length of the second fragment
  */
 export function combineCrc32c(first: number, second: number, secondBytes: number): number {
   let power = one;

@@ -26,7 +26,7 @@ describe("combining two CRC-32Cs", () => {
     }
   });
 
-  test("equals the CRC of the concatenation for random pieces", async () => {
+  test("equals the CRC of the concatenation for random fragments", async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.uint8Array({ maxLength: 3000 }), (first, second) => {
         const whole = Uint8Array.from([...first, ...second]);
@@ -35,12 +35,12 @@ describe("combining two CRC-32Cs", () => {
     );
   });
 
-  test("gives the same result for one piece of 1 GiB as for four of 256 MiB", () => {
+  test("gives the same result for one fragment of 1 GiB as for four of 256 MiB", () => {
     const quarters = [1, 2, 3, 4].reduce((crc) => combineCrc32c(crc, 0, 2 ** 28), 0xe3069283);
     expect(combineCrc32c(0xe3069283, 0, 2 ** 30)).toBe(quarters);
   });
 
-  test("works for pieces as long as blocks and chunks", () => {
+  test("works for fragments as long as blocks and chunks", () => {
     for (const length of [65_536, 65_537, 1_048_576]) {
       const zeros = new Uint8Array(length);
       const whole = new Uint8Array(length + 1).fill(7, 0, 1);

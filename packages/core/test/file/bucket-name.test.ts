@@ -45,8 +45,8 @@ describe("bucket name", () => {
   });
 
   test("is allowed exactly when S3 allows it", async () => {
-    const piece = fc.constantFrom("a", "b", "z", "0", "9", "-", ".", "1.2", "A", "_", "é");
-    const name = fc.array(piece, { maxLength: 12 }).map((pieces) => pieces.join(""));
+    const fragment = fc.constantFrom("a", "b", "z", "0", "9", "-", ".", "1.2", "A", "_", "é");
+    const name = fc.array(fragment, { maxLength: 12 }).map((fragments) => fragments.join(""));
     await fc.assert(
       fc.property(name, (text) => {
         fc.pre(!isInternalBucket(text));

@@ -50,10 +50,12 @@ test("neither a failed append nor a failed non-resumable put leaves anything beh
 
 test("appends that lose a race leave nothing behind", async () => {
   const other = await cluster.client();
-  const piece = sample(200_000, 3);
-  await Promise.all([client, other, client, other].map((writer) => writer.append("files/log", piece)));
+  const fragment = sample(200_000, 3);
+  await Promise.all([client, other, client, other].map((writer) => writer.append("files/log", fragment)));
   await cluster.waitUntil("no upload is left", async () => (await listed("log")).length === 0);
-  expect(same((await client.get("files/log")).content, Buffer.concat([piece, piece, piece, piece]))).toBe("same");
+  expect(same((await client.get("files/log")).content, Buffer.concat([fragment, fragment, fragment, fragment]))).toBe(
+    "same",
+  );
 });
 
 test("an upload that was aborted cannot be completed", async () => {

@@ -1,6 +1,6 @@
 /** Fills up a real volume of a few MiB. */
 import { afterEach, describe, expect } from "@jest/globals";
-import { inPieces, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
+import { inFragments, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { smallVolume, testOnVolume } from "@quorumfs/test-support/disks";
 
 const cleanUp: (() => Promise<void> | void)[] = [];
@@ -29,13 +29,15 @@ describe("a full disk", () => {
     const unfinished = async () => (await client.uploads.list("files")).uploads;
     const areFull = (full: boolean) => async () => (await client.nodes()).every(({ load }) => load?.full === full);
 
-    await expect(client.put("files/a", inPieces(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(refused);
+    await expect(client.put("files/a", inFragments(huge, mebibyte), { timeoutMs: 5_000 })).rejects.toMatchObject(
+      refused,
+    );
     expect(same((await client.get("files/a")).content, old)).toBe("same");
     expect(await unfinished()).toEqual([]);
     await cluster.waitUntil("the failed upload has made room again", areFull(false));
 
     const resumable = { requestId: "00112233445566778899aabbccddeeff", resume: true, timeoutMs: 5_000 };
-    await expect(client.put("files/a", inPieces(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
+    await expect(client.put("files/a", inFragments(huge, mebibyte), resumable)).rejects.toMatchObject(refused);
     expect(await unfinished()).toMatchObject([{ name: "files/a", uploadId: resumable.requestId }]);
     await cluster.waitUntil("the node that refuses chunks says that it is full", areFull(true));
     await expect(client.put("files/small", "x", { timeoutMs: 2_000 })).rejects.toMatchObject(refused);

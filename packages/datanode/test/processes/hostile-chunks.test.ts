@@ -58,31 +58,32 @@ describe.each([
   const messageBytesMax = isBulk ? bulkPieceBytesMax : pieceBytesMax;
   const content = sample(mebibyte + 5, 2);
   const halves = [content.subarray(0, 256 * 1024), content.subarray(256 * 1024)];
-  const pieces = [halves[0], ...[0, 1, 2, 3].map((at) => halves[1]?.subarray(at * 200_000, (at + 1) * 200_000))].filter(
-    (piece) => piece !== undefined,
-  );
+  const fragments = [
+    halves[0],
+    ...[0, 1, 2, 3].map((at) => halves[1]?.subarray(at * 200_000, (at + 1) * 200_000)),
+  ].filter((fragment) => fragment !== undefined);
 
   test("is stored if valid, and reported as already held when sent again", async () => {
     const caller = await connect();
     const upload = randomBytes(16);
     const header = caller.header(upload, 0, content);
-    expect(await caller.write({ ...header, eager }, pieces)).toBe("stored");
+    expect(await caller.write({ ...header, eager }, fragments)).toBe("stored");
     expect(await (await connect()).write(header, [])).toBe("held");
     expect(await caller.sizes(upload, 2)).toEqual([content.length, 0]);
     expect(same(await caller.read(upload, 0), content)).toBe("same");
   });
 
   const faults = [
-    ["its checksum is wrong", { crc32c: 1 }, pieces],
-    ["a bit was flipped in transit", {}, [Buffer.from(pieces[0] ?? []).fill(0, 100, 101), ...pieces.slice(1)]],
-    ["it is shorter than declared", { size: content.length + 1 }, pieces],
-    ["it is longer than declared", { size: content.length - 1 }, pieces],
+    ["its checksum is wrong", { crc32c: 1 }, fragments],
+    ["a bit was flipped in transit", {}, [Buffer.from(fragments[0] ?? []).fill(0, 100, 101), ...fragments.slice(1)]],
+    ["it is shorter than declared", { size: content.length + 1 }, fragments],
+    ["it is longer than declared", { size: content.length - 1 }, fragments],
     ["it is far longer than declared", { size: 10 }, Array.from({ length: 64 }, () => Buffer.alloc(256 * 1024))],
     ["its declared size is 0", { size: 0 }, []],
-    ["its declared size is huge", { size: chunkBytesMax + 1 }, pieces],
-    ["its upload id is invalid", { upload: randomBytes(5) }, pieces],
-    ["it has no owner", { owner: undefined }, pieces],
-    ["its owner's path is invalid", { owner: { bucket: 1, path: "a\0b" } }, pieces],
+    ["its declared size is huge", { size: chunkBytesMax + 1 }, fragments],
+    ["its upload id is invalid", { upload: randomBytes(5) }, fragments],
+    ["it has no owner", { owner: undefined }, fragments],
+    ["its owner's path is invalid", { owner: { bucket: 1, path: "a\0b" } }, fragments],
     [
       "a message is larger than allowed",
       {},
@@ -106,7 +107,7 @@ describe.each([
   test("is refused if a chunk of that name has different content, which stays unchanged", async () => {
     const caller = await connect();
     const upload = randomBytes(16);
-    expect(await caller.write(caller.header(upload, 0, content), pieces)).toBe("stored");
+    expect(await caller.write(caller.header(upload, 0, content), fragments)).toBe("stored");
     const other = sample(mebibyte, 3);
     const second = await connect();
     expect(await second.write({ ...caller.header(upload, 0, other), eager }, [other.subarray(0, 1000)])).toMatchObject({
@@ -121,7 +122,7 @@ describe.each([
       const writing = caller.begin(caller.header(randomBytes(16), 0, content));
       expect(writing.isBulk).toBe(isBulk);
       expect(await writing.next()).toBe("proceed");
-      writing.send({ part: { $case: "data", value: pieces[0] ?? content } });
+      writing.send({ part: { $case: "data", value: fragments[0] ?? content } });
       caller.channel.close();
     }
   });
@@ -130,7 +131,7 @@ describe.each([
     const upload = randomBytes(16);
     const callers = await Promise.all(Array.from({ length: 4 }, connect));
     const answers = await Promise.all(
-      callers.map((caller) => caller.write({ ...caller.header(upload, 0, content), eager }, pieces)),
+      callers.map((caller) => caller.write({ ...caller.header(upload, 0, content), eager }, fragments)),
     );
     for (const answer of answers) expect(["stored", "held"]).toContain(answer);
     expect(same((await callers[0]?.read(upload, 0)) ?? Buffer.alloc(0), content)).toBe("same");

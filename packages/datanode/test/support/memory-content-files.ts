@@ -49,8 +49,8 @@ export class MemoryContentFiles implements ContentFiles {
       this.#draftBytes -= length;
     };
     return {
-      write: async (...pieces) => {
-        const bytes = Buffer.concat(pieces);
+      write: async (...fragments) => {
+        const bytes = Buffer.concat(fragments);
         assert(!ended, "a draft that was published or dropped is used again");
         if (this.#failure) throw this.#failure;
         if (bytes.byteLength > this.space().freeBytes) {

@@ -48,7 +48,7 @@ export function poweredContentFiles(files: ContentFiles, power: Power): ContentF
       const writev = draft.writev?.bind(draft);
       return {
         write: (bytes) => unlessOff(() => draft.write(bytes)),
-        ...(writev && { writev: (pieces) => unlessOff(() => writev(pieces)) }),
+        ...(writev && { writev: (fragments) => unlessOff(() => writev(fragments)) }),
         publish: () => unlessOff(() => draft.publish()),
         discard: () => unlessOff(() => draft.discard()),
       };

@@ -946,10 +946,10 @@ describe("the SDK's handle and cache", () => {
     async (length) => {
       await client.put("files/sequential", content);
       using handle = await client.open("files/sequential");
-      const pieces = [];
+      const fragments = [];
       for (let offset = 0; offset < content.length; offset += length)
-        pieces.push(await handle.read({ offset, length }));
-      expect(Buffer.concat(pieces).equals(content)).toBe(true);
+        fragments.push(await handle.read({ offset, length }));
+      expect(Buffer.concat(fragments).equals(content)).toBe(true);
       expect(await handle.read({ offset: content.length, length })).toHaveLength(0);
     },
   );

@@ -1,6 +1,6 @@
 /**
- * The way of bulk bytes. A `ByteSource` lends each piece to a `ByteSink`, and reuses its memory once the sink is done.
- * A new buffer for each piece would cost a quarter of the CPU time, in page faults and garbage collections.
+ * The way of bulk bytes. A `ByteSource` lends each fragment to a `ByteSink`, and reuses its memory once the sink is
+ * done. A new buffer for each fragment would cost a quarter of the CPU time, in page faults and garbage collections.
  *
  *     up:   fileSource ─▶ put ─▶ shared chunk buffer ─┬─▶ the DataNodes' sockets
  *                                                     └─▶ hash thread
@@ -8,8 +8,8 @@
  *                                                   └─▶ hash thread
  *
  * The steps overlap without a queue of the caller's: the SDK sends and fetches several chunks beside the current one,
- * and a hash thread follows a few pieces behind. After a failure, a piece is never reused, since a socket or the disk
- * may still have it.
+ * and a hash thread follows a few fragments behind. After a failure, a fragment is never reused, since a socket or the
+ * disk may still have it.
  */
 import type { Writable } from "node:stream";
 import { bulkPieceBytesMax, type ByteSink, type ByteSource, noop, QuorumError } from "@quorumfs/core";
@@ -72,19 +72,19 @@ export function fileSource(
 }
 
 /** For bytes that come in buffers of their own. */
-export function iteratedSource(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): ByteSource {
+export function iteratedSource(fragments: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): ByteSource {
   return {
     async writeTo(sink) {
-      for await (const piece of pieces) await sink(piece);
+      for await (const fragment of fragments) await sink(fragment);
     },
   };
 }
 
 /** All of a small source, in a buffer that the caller may keep. */
 export async function bytesOf(source: ByteSource): Promise<Buffer> {
-  const pieces: Buffer[] = [];
-  await source.writeTo((piece) => void pieces.push(Buffer.from(piece)));
-  return pieces.length === 1 && pieces[0] ? pieces[0] : Buffer.concat(pieces);
+  const fragments: Buffer[] = [];
+  await source.writeTo((fragment) => void fragments.push(Buffer.from(fragment)));
+  return fragments.length === 1 && fragments[0] ? fragments[0] : Buffer.concat(fragments);
 }
 
 /** What a {@link streamSink} throws once its stream has closed. */
@@ -113,16 +113,16 @@ export function hashed(
 ): ByteSource {
   return {
     async writeTo(sink) {
-      const pass: ByteSink = (piece) => {
-        const hashing = hash.update(piece);
-        return hashing ? hashing.then(() => sink(piece)) : sink(piece);
+      const pass: ByteSink = (fragment) => {
+        const hashing = hash.update(fragment);
+        return hashing ? hashing.then(() => sink(fragment)) : sink(fragment);
       };
-      // A thread gets a copy of each piece, and content that is in memory comes as a single one.
-      const passSlices = async (piece: Uint8Array): Promise<void> => {
-        for (let at = 0; at < piece.length; at += bulkPieceBytesMax)
-          await pass(piece.subarray(at, at + bulkPieceBytesMax));
+      // A thread gets a copy of each fragment, and content that is in memory comes as a single one.
+      const passSlices = async (fragment: Uint8Array): Promise<void> => {
+        for (let at = 0; at < fragment.length; at += bulkPieceBytesMax)
+          await pass(fragment.subarray(at, at + bulkPieceBytesMax));
       };
-      await source.writeTo((piece) => (piece.length > bulkPieceBytesMax ? passSlices(piece) : pass(piece)));
+      await source.writeTo((fragment) => (fragment.length > bulkPieceBytesMax ? passSlices(fragment) : pass(fragment)));
     },
   };
 }
@@ -137,12 +137,12 @@ export async function digestOf(
   { algorithm = "sha256", size }: { readonly algorithm?: HashAlgorithm; readonly size?: number | undefined } = {},
 ): Promise<string> {
   using hash = streamingHash(algorithm, size);
-  await source.writeTo((piece) => hash.update(piece));
+  await source.writeTo((fragment) => hash.update(fragment));
   return (await hash.digest()).toString("hex");
 }
 
 /**
- * Frees a buffer that Node.js has allocated, such as a piece of an HTTP body or a cipher's output. Left to V8, those
+ * Frees a buffer that Node.js has allocated, such as a fragment of an HTTP body or a cipher's output. Left to V8, those
  * cause several full collections a second.
  *
  * @param bytes nobody may use them afterwards. A part of a larger buffer is left alone
@@ -157,18 +157,18 @@ export function free({ buffer, length }: Uint8Array): void {
  *
  * @returns a promise only if the sink does, since a source pauses its socket for each one
  */
-export function lendOnce(pieces: Iterable<Uint8Array>, sink: ByteSink): Promise<void> | undefined {
-  const rest = Iterator.from(pieces);
+export function lendOnce(fragments: Iterable<Uint8Array>, sink: ByteSink): Promise<void> | undefined {
+  const rest = Iterator.from(fragments);
   for (let next = rest.next(); !next.done; next = rest.next()) {
-    const piece = next.value;
-    const waiting = sink(piece);
+    const fragment = next.value;
+    const waiting = sink(fragment);
     if (waiting) {
       return Promise.resolve(waiting).then(() => {
-        free(piece);
+        free(fragment);
         return lendOnce(rest, sink);
       });
     }
-    free(piece);
+    free(fragment);
   }
   return undefined;
 }

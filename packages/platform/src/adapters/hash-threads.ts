@@ -3,7 +3,7 @@
  * content that is in memory as a whole, and not for MD5.
  *
  * A thread reads shared memory where it is. Other bytes, such as those of an object before its encryption, are copied.
- * A socket delivers them in small pieces, and each message wakes both threads, so several pieces share a copy.
+ * A socket delivers them in small fragments, and each message wakes both threads, so several fragments share a copy.
  */
 import { createHash, type Hash } from "node:crypto";
 import { Worker } from "node:worker_threads";
@@ -37,11 +37,11 @@ const threadsMax = isMemoryScarce || cores === 1 ? 0 : Math.min(isOneOfSeveral ?
 const hasAddressSpace = !isAddressSpaceLimited();
 /** Bounds the copies that wait for a thread. What it reads in place is bounded by its owners. */
 const copiedBytesMax = 4 * 2 ** 20;
-/** A smaller copy counts as this much, or a body in tiny pieces would queue millions of jobs. */
+/** A smaller copy counts as this much, or a body in tiny fragments would queue millions of jobs. */
 const copyBytesMin = 16 * 1024;
-/** Small pieces are gathered up to this size. */
+/** Small fragments are gathered up to this size. */
 const batchBytes = 256 * 1024;
-/** Slow sources keep their batches for long. Beyond this many on a thread, each piece is sent by itself. */
+/** Slow sources keep their batches for long. Beyond this many on a thread, each fragment is sent by itself. */
 const batchesMax = withinMemoryLimit(64);
 const noBytes = new Uint8Array(0);
 const idleMs = 10_000;
@@ -74,7 +74,7 @@ export function streamingHash(algorithm: HashAlgorithm, bytes = 0): StreamingHas
   const thread = bytes >= threadedBytesMin ? leastBusyThread(algorithm, bytes) : undefined;
   if (thread) return thread.open(algorithm, bytes);
   const hash = createHash(algorithm);
-  return { update: (piece) => void hash.update(piece), digest: () => hash.digest(), [Symbol.dispose]: noop };
+  return { update: (fragment) => void hash.update(fragment), digest: () => hash.digest(), [Symbol.dispose]: noop };
 }
 
 /** One algorithm can take several times as long as the other, so each is spread over the threads by itself. */
@@ -103,7 +103,7 @@ interface Job {
   readonly isLast: boolean;
 }
 
-/** A copy of one piece or, as a batch, of several. */
+/** A copy of one fragment or, as a batch, of several. */
 interface Copy {
   readonly memory: Buffer;
   readonly isBatch: boolean;
@@ -203,7 +203,7 @@ class HashThread {
     };
   }
 
-  /** @param piece.missingBytes how much may follow it */
+  /** @param fragment.missingBytes how much may follow it */
   #newCopy({ bytes, missingBytes }: { readonly bytes: number; readonly missingBytes: number }): Copy {
     const wantedBytes = Math.min(batchBytes, bytes + missingBytes);
     const isBatch = wantedBytes >= 2 * bytes && this.#batches < batchesMax;

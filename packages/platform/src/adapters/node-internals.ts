@@ -157,7 +157,7 @@ let lentBuffer: Buffer | undefined;
 
 /**
  * Options for an HTTP agent, whose sockets then read into one large buffer. The parser copies a body out of it at once.
- * By itself, Node.js allocates 64 KiB for each read, and so many pieces cost more than the bytes in them.
+ * By itself, Node.js allocates 64 KiB for each read, and so many fragments cost more than the bytes in them.
  */
 export function lendingReads(): { readonly onread: OnReadOpts } {
   const buffer = (lentBuffer ??= Buffer.allocUnsafeSlow(bulkPieceBytesMax));

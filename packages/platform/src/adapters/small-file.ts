@@ -13,19 +13,19 @@ export function readSmallFile(path: string, bytesMax = smallFileBytesMax): Promi
   return readSmallStream(createReadStream(path), { name: path, bytesMax });
 }
 
-/** Like {@link readSmallFile}, for a stream. Reads at most one piece beyond the limit. */
+/** Like {@link readSmallFile}, for a stream. Reads at most one fragment beyond the limit. */
 export async function readSmallStream(
   stream: AsyncIterable<Uint8Array>,
   { name, bytesMax }: { readonly name: string; readonly bytesMax: number },
 ): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
+  const fragments: Uint8Array[] = [];
   let length = 0;
-  for await (const piece of stream) {
-    length += piece.length;
+  for await (const fragment of stream) {
+    length += fragment.length;
     if (length > bytesMax) throw tooLarge(name, bytesMax);
-    pieces.push(piece);
+    fragments.push(fragment);
   }
-  return Buffer.concat(pieces);
+  return Buffer.concat(fragments);
 }
 
 /** Like {@link readSmallFile}, but synchronous, for process startup. */

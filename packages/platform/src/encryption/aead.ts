@@ -19,7 +19,7 @@ interface KeyAndNonce {
   readonly context?: Uint8Array;
 }
 
-/** For plaintext that comes in pieces. End it with {@link tagOf}. */
+/** For plaintext that comes in fragments. End it with {@link tagOf}. */
 export function startCipher({ key, nonce, context }: KeyAndNonce): CipherGCM {
   const cipher = createCipheriv(algorithm, key, nonce);
   return context ? cipher.setAAD(context) : cipher;

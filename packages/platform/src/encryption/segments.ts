@@ -98,7 +98,7 @@ export function encrypted(
   return {
     async writeTo(sink) {
       const encryption = new PartEncryption(part.dataKey, part, part.random);
-      await plaintext.writeTo((piece) => lendOnce(encryption.push(piece), sink));
+      await plaintext.writeTo((fragment) => lendOnce(encryption.push(fragment), sink));
       await lendOnce(encryption.end(), sink);
     },
   };
@@ -106,7 +106,7 @@ export function encrypted(
 
 /**
  * Encrypts one attempt to send one part. A segment's nonce says whether it is the last. If the size tells that, each
- * piece is encrypted as it arrives. Otherwise a segment is collected first, until a further byte or the end tells.
+ * fragment is encrypted as it arrives. Otherwise a segment is collected first, until a further byte or the end tells.
  */
 export class PartEncryption {
   readonly #salt: Uint8Array;
@@ -194,7 +194,7 @@ export class RangeDecryption {
   readonly #name: string;
   readonly #dataKey: Uint8Array;
   readonly #spans: Span[] = [];
-  /** Collects a segment that arrives in several pieces. */
+  /** Collects a segment that arrives in several fragments. */
   #segment: Buffer | undefined;
   #filledBytes = 0;
 

@@ -59,12 +59,12 @@ function testInternalsOf(node: string): void {
       const agent = new http.Agent({ keepAlive: true, ...internals.lendingReads() });
       async function get(path) {
         const options = { agent, path, host: "127.0.0.1", port: server.address().port };
-        const [response, pieces] = [await new Promise((resolve) => http.get(options, resolve)), []];
+        const [response, fragments] = [await new Promise((resolve) => http.get(options, resolve)), []];
         const reads = new Set();
         response.socket.on("data", ({ buffer }) => reads.add(buffer));
-        for await (const piece of response) await new Promise((resolve) => setTimeout(resolve, 2, pieces.push(piece)));
-        const largest = Math.max(...pieces.map(({ length }) => length));
-        const isWhole = Buffer.concat(pieces).equals(contentOf(path));
+        for await (const fragment of response) await new Promise((resolve) => setTimeout(resolve, 2, fragments.push(fragment)));
+        const largest = Math.max(...fragments.map(({ length }) => length));
+        const isWhole = Buffer.concat(fragments).equals(contentOf(path));
         return { isReused: response.req.reusedSocket, isWhole, isBounded: largest < 2 ** 22, buffers: reads.size };
       }
       print([...(await Promise.all(["/a", "/bc"].map(get))), ...(await Promise.all(["/def", "/ghij"].map(get)))]);
@@ -149,7 +149,7 @@ function testInternalsOf(node: string): void {
   });
 
   test("an accepted socket reads into the buffers that it is given", () => {
-    const pieces = printedBy(`
+    const fragments = printedBy(`
       const server = net.createServer((socket) => {
         const buffers = [];
         const buffer = () => (buffers[buffers.length] = Buffer.alloc(1));
@@ -159,7 +159,7 @@ function testInternalsOf(node: string): void {
       });
       server.listen(0, "127.0.0.1", () => net.connect(server.address().port, "127.0.0.1").end("ok"));
     `);
-    expect(pieces).toEqual(["o", "k"]);
+    expect(fragments).toEqual(["o", "k"]);
   });
 
   testOnLinux("a child of ours inherits no connection that has moved to a thread", () => {

@@ -6,7 +6,7 @@ import { messageBytesMax } from "./limits.js";
 export const frameHeaderBytes = 5;
 
 /**
- * Only messages about the size of a chunk piece use pooled buffers. The others are votes, whose buffers are never
+ * Only messages about the size of a chunk fragment use pooled buffers. The others are votes, whose buffers are never
  * returned.
  */
 const isPooled = (length: number): boolean => length >= pieceBytesMax / 2 && length <= pieceBytesMax + pageBytes;

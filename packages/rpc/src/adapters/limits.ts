@@ -38,7 +38,7 @@ export const connectionsMax = 4096;
 /** Frames that one stream hands to the transport before it signals backpressure. */
 export const unsentFramesMax = 2;
 
-/** The largest message on a bulk connection: a piece of a chunk and its checksums. */
+/** The largest message on a bulk connection: a fragment of a chunk and its checksums. */
 export const bulkMessageBytesMax = bulkPieceBytesMax + 4096;
 /** Bulk connections from one channel. Calls beyond that share its HTTP/2 connection. */
 export const bulkConnectionsMax = 64;

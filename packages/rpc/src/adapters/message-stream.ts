@@ -23,13 +23,13 @@ export class MessageStream {
   }
 
   /**
-   * Sends a message, given in pieces. Returns false if the caller should wait for `onDrain`.
+   * Sends a message, given in fragments. Returns false if the caller should wait for `onDrain`.
    *
    * @param onSent called once all of it has been written to the kernel; never if the stream breaks first
    */
-  write(pieces: readonly Uint8Array[], onSent?: () => void): boolean {
+  write(fragments: readonly Uint8Array[], onSent?: () => void): boolean {
     const canWriteMore = this.#window.enter();
-    const length = pieces.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    const length = fragments.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const { leave } = this.#window;
     const onWritten = onSent
       ? (error?: Error | null): void => {
@@ -37,19 +37,19 @@ export class MessageStream {
           if (!error) onSent();
         }
       : leave;
-    if (length <= copyBytesMax) this.#stream.write(frameOf(pieces, length), onWritten);
-    else this.#writePieces(pieces, length, onWritten);
+    if (length <= copyBytesMax) this.#stream.write(frameOf(fragments, length), onWritten);
+    else this.#writeFragments(fragments, length, onWritten);
     return canWriteMore;
   }
 
-  #writePieces(pieces: readonly Uint8Array[], length: number, onWritten: (error?: Error | null) => void): void {
+  #writeFragments(fragments: readonly Uint8Array[], length: number, onWritten: (error?: Error | null) => void): void {
     const header = Buffer.allocUnsafe(frameHeaderBytes);
     writeHeader(header, length);
     this.#stream.cork();
     this.#stream.write(header);
-    for (const [index, piece] of pieces.entries()) {
-      if (index < pieces.length - 1) this.#stream.write(piece);
-      else this.#stream.write(piece, onWritten);
+    for (const [index, fragment] of fragments.entries()) {
+      if (index < fragments.length - 1) this.#stream.write(fragment);
+      else this.#stream.write(fragment, onWritten);
     }
     this.#stream.uncork();
   }
@@ -122,13 +122,13 @@ export class MessageStream {
   }
 }
 
-function frameOf(pieces: readonly Uint8Array[], length: number): Buffer {
+function frameOf(fragments: readonly Uint8Array[], length: number): Buffer {
   const frame = Buffer.allocUnsafe(frameHeaderBytes + length);
   writeHeader(frame, length);
   let at = frameHeaderBytes;
-  for (const piece of pieces) {
-    frame.set(piece, at);
-    at += piece.byteLength;
+  for (const fragment of fragments) {
+    frame.set(fragment, at);
+    at += fragment.byteLength;
   }
   return frame;
 }

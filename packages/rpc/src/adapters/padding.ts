@@ -28,11 +28,11 @@ export function withPadding<Request, Response>(
   if (!paddedPaths.has(method.path)) return method;
   const { requestPieces, responsePieces } = codecOf(method);
   let dueAtMs = -Infinity;
-  const pad = (pieces: readonly Uint8Array[]): readonly Uint8Array[] => {
+  const pad = (fragments: readonly Uint8Array[]): readonly Uint8Array[] => {
     const nowMs = clock.nowMs();
-    if (nowMs < dueAtMs) return pieces;
+    if (nowMs < dueAtMs) return fragments;
     dueAtMs = nowMs + padEveryMs;
-    return [...pieces, padding];
+    return [...fragments, padding];
   };
   return {
     ...method,

@@ -31,11 +31,11 @@ afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
 });
 
-function upload(channel: Channel, pieces: readonly Uint8Array[] = []) {
+function upload(channel: Channel, fragments: readonly Uint8Array[] = []) {
   const stream = channel.duplex(writeChunk, {});
   const ended = new Promise<Error | undefined>((resolve) => stream.onEnd(resolve));
   stream.onMessage(noop);
-  for (const value of pieces) stream.write({ part: { $case: "data", value } });
+  for (const value of fragments) stream.write({ part: { $case: "data", value } });
   stream.end();
   return { stream, ended };
 }
@@ -86,10 +86,10 @@ describe.each(["plaintext", "TLS"])("over %s", (kind) => {
       },
       kind === "TLS" ? await certificates() : undefined,
     );
-    const pieces = [1, content.length, 5000, 3, 300_001, content.length].map((size) => content.subarray(0, size));
-    expect(await upload(channel, pieces).ended).toBeUndefined();
-    expect(await upload(channel, pieces).ended).toBeUndefined();
-    expect(Buffer.concat(received).equals(Buffer.concat([...pieces, ...pieces]))).toBe(true);
+    const fragments = [1, content.length, 5000, 3, 300_001, content.length].map((size) => content.subarray(0, size));
+    expect(await upload(channel, fragments).ended).toBeUndefined();
+    expect(await upload(channel, fragments).ended).toBeUndefined();
+    expect(Buffer.concat(received).equals(Buffer.concat([...fragments, ...fragments]))).toBe(true);
     expect(received.filter(({ length }) => length > 300_000).every(isAligned)).toBe(true);
     expect(calls[1]?.peer).toBe(calls[0]?.peer);
     expect(calls[1]?.identity.get("name")).toBe("tester");
@@ -242,14 +242,14 @@ test("this release of Node.js can read from an accepted socket without copying",
   expect(target.toString()).toBe("ok");
 });
 
-test("bytes that were buffered in several pieces all come before those that are read directly", async () => {
+test("bytes that were buffered in several fragments all come before those that are read directly", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const client = connectTcp((server.address() as AddressInfo).port, "127.0.0.1");
   const [socket] = (await once(server, "connection")) as [Socket];
   closers.push(() => (client.destroy(), socket.destroy(), server.close()));
   socket.pause();
-  for (const piece of ["three", "two ", "one "]) socket.unshift(piece);
+  for (const fragment of ["three", "two ", "one "]) socket.unshift(fragment);
   const target = Buffer.alloc(64);
   let text = "";
   readInto(socket, { target: () => target, filled: (bytes) => (text += target.toString("utf8", 0, bytes)) });

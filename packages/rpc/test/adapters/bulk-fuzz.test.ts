@@ -3,7 +3,7 @@ import { Duplex } from "node:stream";
 import { expect } from "@jest/globals";
 import { QuorumError } from "@quorumfs/core";
 import { pageBytes } from "@quorumfs/platform";
-import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "@quorumfs/test-support/fuzz";
+import { anyEdit, codeOf, edited, fuzz, fragmentsOf, position } from "@quorumfs/test-support/fuzz";
 import * as fc from "fast-check";
 import { FramedSocket, frameKinds } from "../../src/adapters/bulk/framed-socket.js";
 import { bulkMessageBytesMax, headerBytesMax } from "../../src/adapters/limits.js";
@@ -68,7 +68,7 @@ fuzz("a bulk connection yields the frames before the first bad header, however i
       },
     );
     framed.start();
-    for (const piece of piecesOf(bytes, cuts)) socket.push(piece);
+    for (const fragment of fragmentsOf(bytes, cuts)) socket.push(fragment);
     // Each turn ends one pause.
     for (let turn = 0; turn <= pauses.length + 1; turn += 1) {
       await new Promise((resolve) => setImmediate(resolve));

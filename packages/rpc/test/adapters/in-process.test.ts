@@ -162,14 +162,14 @@ test("only a message that is handed over arrives without a copy, and says so", a
 });
 
 describe("between threads", () => {
-  const pieceOf = (data) => ({ data, offset: 7, blockCrc32c: [1], chunkCrc32c: [] });
+  const fragmentOf = (data) => ({ data, offset: 7, blockCrc32c: [1], chunkCrc32c: [] });
 
   test("a pooled buffer moves to the caller, and home again when it is given back", async () => {
     const port = linkThreads();
     const { caller, served } = await open(readChunk);
     const content = randomBytes(100_000);
     const data = plainBuffers.take(content.length).fill(content);
-    served.handOver(pieceOf(data), noop);
+    served.handOver(fragmentOf(data), noop);
     const got = await new Promise((resolve) => caller.onMessage(resolve));
     expect([data.length, caller.isHandedOver, got.offset, content.equals(got.data)]).toEqual([0, true, 7, true]);
     plainBuffers.giveBack(got.data);
@@ -185,20 +185,21 @@ describe("between threads", () => {
     const { caller, served } = await open(readChunk);
     for (const data of [alignedBuffers.take(100_000).fill(3), Buffer.from("small")]) {
       const content = Buffer.from(data);
-      served.handOver(pieceOf(data), noop);
+      served.handOver(fragmentOf(data), noop);
       const got = await new Promise((resolve) => caller.onMessage(resolve));
       expect(data.length > 0 && content.equals(got.data)).toBe(true);
     }
   });
 
-  test("a caller that pauses holds the server back after a few pieces", async () => {
+  test("a caller that pauses holds the server back after a few fragments", async () => {
     linkThreads();
     const { caller, served, ended } = await open(readChunk);
     let sent = 0;
     const got = [];
     caller.onMessage(({ data }) => got.push(data[0]));
     caller.pause();
-    for (let index = 0; index < 8; index += 1) served.write(pieceOf(Buffer.alloc(2 ** 20, index)), () => (sent += 1));
+    for (let index = 0; index < 8; index += 1)
+      served.write(fragmentOf(Buffer.alloc(2 ** 20, index)), () => (sent += 1));
     served.end();
     await once(link, "message");
     await nextTurn();

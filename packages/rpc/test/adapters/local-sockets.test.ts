@@ -34,10 +34,12 @@ afterEach(async () => {
 /** Starts DataNode `a`, which fails a write unless it gets `content`. */
 async function serve({ hasSocket = true, port = 0 } = {}) {
   const route = duplexRoute(writeChunk, (stream, call) => {
-    const pieces: Uint8Array[] = [];
+    const fragments: Uint8Array[] = [];
     if (stream.isBulk) calls.push(call);
-    stream.onMessage(({ part }) => part?.$case === "data" && pieces.push(part.value));
-    stream.onEnd(() => (Buffer.concat(pieces).equals(content) ? stream.end() : stream.fail(new Error("wrong bytes"))));
+    stream.onMessage(({ part }) => part?.$case === "data" && fragments.push(part.value));
+    stream.onEnd(() =>
+      Buffer.concat(fragments).equals(content) ? stream.end() : stream.fail(new Error("wrong bytes")),
+    );
   });
   const log: Log = { ...silentLog, warn: (event) => void warnings.push(event) };
   const tls = authority.source(await authority.issue({ role: "datanode", id: "a" }));

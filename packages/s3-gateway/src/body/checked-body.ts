@@ -33,7 +33,7 @@ export class CheckedBody implements RequestBody {
   readonly #hashes: ContentHashes;
   #trailer: ReadonlyMap<string, string> = new Map();
   #bytesRead = 0;
-  /** Whether the consumer copies the pieces into chunks, and passes those to the hashes. */
+  /** Whether the consumer copies the fragments into chunks, and passes those to the hashes. */
   #isInspected = false;
   #state: "unread" | "reading" | "ended" = "unread";
 
@@ -51,9 +51,9 @@ export class CheckedBody implements RequestBody {
   async readAll(bytesMax: number): Promise<Uint8Array> {
     if ((this.size ?? 0) > bytesMax) throw documentTooLarge(bytesMax);
     const all: Uint8Array[] = [];
-    const keep = (piece: Uint8Array): void => {
+    const keep = (fragment: Uint8Array): void => {
       if (this.#bytesRead > bytesMax) throw documentTooLarge(bytesMax);
-      all.push(piece);
+      all.push(fragment);
     };
     await this.#read(keep, { freesBytes: false });
     return all.length === 1 && all[0] ? all[0] : Buffer.concat(all);
@@ -84,17 +84,17 @@ export class CheckedBody implements RequestBody {
     this.#state = "ended";
   }
 
-  #pass(piece: Uint8Array, sink: ByteSink): void | Promise<void> {
-    this.#bytesRead += piece.length;
+  #pass(fragment: Uint8Array, sink: ByteSink): void | Promise<void> {
+    this.#bytesRead += fragment.length;
     this.#checkSizeSoFar();
-    const hashing = this.#isInspected ? undefined : this.#hashes.update(piece);
-    return hashing ? hashing.then(() => sink(piece)) : sink(piece);
+    const hashing = this.#isInspected ? undefined : this.#hashes.update(fragment);
+    return hashing ? hashing.then(() => sink(fragment)) : sink(fragment);
   }
 
-  #passAll(pieces: readonly Uint8Array[], sink: ByteSink): Promise<void> | undefined {
-    for (const [index, piece] of pieces.entries()) {
-      const busy = this.#pass(piece, sink);
-      if (busy) return busy.then(() => this.#passAll(pieces.slice(index + 1), sink));
+  #passAll(fragments: readonly Uint8Array[], sink: ByteSink): Promise<void> | undefined {
+    for (const [index, fragment] of fragments.entries()) {
+      const busy = this.#pass(fragment, sink);
+      if (busy) return busy.then(() => this.#passAll(fragments.slice(index + 1), sink));
     }
     return undefined;
   }
@@ -168,7 +168,8 @@ export function bodyOfSource(
     ...options,
     claimed: { md5: undefined, checksum: undefined },
     source: {
-      writeTo: (sink) => content.writeTo((piece) => sink(Buffer.from(piece.buffer, piece.byteOffset, piece.length))),
+      writeTo: (sink) =>
+        content.writeTo((fragment) => sink(Buffer.from(fragment.buffer, fragment.byteOffset, fragment.length))),
     },
   });
 }

@@ -58,11 +58,11 @@ export class ChunkedDecoder {
     let at = 0;
     while (at < bytes.length) {
       if (this.#state === "content") {
-        const piece = bytes.subarray(at, at + this.#chunkBytesLeft);
-        at += piece.length;
-        this.#chunkBytesLeft -= piece.length;
-        this.#chunkHash?.update(piece);
-        content.push(piece);
+        const fragment = bytes.subarray(at, at + this.#chunkBytesLeft);
+        at += fragment.length;
+        this.#chunkBytesLeft -= fragment.length;
+        this.#chunkHash?.update(fragment);
+        content.push(fragment);
         if (this.#chunkBytesLeft === 0) this.#endContent();
       } else if (this.#state === "trailer") {
         this.#text += bytes.toString("latin1", at);

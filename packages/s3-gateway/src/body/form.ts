@@ -88,11 +88,11 @@ export async function readForm(
 
 /** @throws S3Error `MalformedPOSTRequest` */
 function withFilename(key: string, filename: string): string {
-  const pieces = key.split("${filename}");
+  const fragments = key.split("${filename}");
   // A small form could otherwise make a key of megabytes.
-  if ((pieces.length - 1) * filename.length > fieldBytesMax)
+  if ((fragments.length - 1) * filename.length > fieldBytesMax)
     throw malformed(`field key has more than ${fieldBytesMax} bytes`);
-  return pieces.join(filename);
+  return fragments.join(filename);
 }
 
 interface FilePart {

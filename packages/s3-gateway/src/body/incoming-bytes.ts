@@ -83,7 +83,7 @@ export class IncomingBytes {
     if (!this.#hasEnded) this.close();
   };
 
-  /** One timer for the whole body: setting one for each piece would cost more than reading it. */
+  /** One timer for the whole body: setting one for each fragment would cost more than reading it. */
   readonly #onTimer = (): void => {
     this.#cancelTimer = undefined;
     if (this.#waitingSinceMs === undefined) return;

@@ -59,8 +59,8 @@ const kinds: Readonly<Record<string, TarEntry["kind"]>> = {
 
 /** @throws S3Error `InvalidArgument`, `NotImplemented`, `EntityTooLarge` if it unpacks to more than `bytesMax` */
 export async function* tarEntries(archive: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<TarEntry> {
-  const pieces = limited(unpacked(archive), bytesMax);
-  const input = new Input(pieces);
+  const fragments = limited(unpacked(archive), bytesMax);
+  const input = new Input(fragments);
   let extension: Extension = {};
   try {
     while (await input.hasMore()) {
@@ -92,7 +92,7 @@ export async function* tarEntries(archive: AsyncIterable<Uint8Array>, bytesMax: 
     }
     if (extension.records ?? extension.longName) throw damagedArchive();
   } finally {
-    await pieces.return(undefined);
+    await fragments.return(undefined);
   }
 }
 
@@ -118,16 +118,16 @@ function entryOf(header: TarHeader, { records = new Map(), longName }: Extension
 /** The unpacked archive, read from start to end. */
 class Input {
   position = 0;
-  readonly #pieces: AsyncIterator<Uint8Array>;
+  readonly #fragments: AsyncIterator<Uint8Array>;
   #rest: Uint8Array = new Uint8Array(0);
 
-  constructor(pieces: AsyncIterator<Uint8Array>) {
-    this.#pieces = pieces;
+  constructor(fragments: AsyncIterator<Uint8Array>) {
+    this.#fragments = fragments;
   }
 
   async hasMore(): Promise<boolean> {
     while (this.#rest.length === 0) {
-      const next = await this.#pieces.next().catch((cause: unknown) => {
+      const next = await this.#fragments.next().catch((cause: unknown) => {
         throw cause instanceof S3Error || cause instanceof QuorumError ? cause : damagedArchive(cause);
       });
       if (next.done) return false;
@@ -139,26 +139,26 @@ class Input {
   async *until(end: number): AsyncGenerator<Uint8Array> {
     while (this.position < end) {
       if (!(await this.hasMore())) throw damagedArchive();
-      const piece = this.#rest.subarray(0, end - this.position);
-      this.#rest = this.#rest.subarray(piece.length);
-      this.position += piece.length;
-      yield piece;
+      const fragment = this.#rest.subarray(0, end - this.position);
+      this.#rest = this.#rest.subarray(fragment.length);
+      this.position += fragment.length;
+      yield fragment;
     }
   }
 
   /** Reads a header into memory. */
   async read(length: number): Promise<Buffer> {
     if (length > extendedBytesMax) throw new S3Error("InvalidArgument", "An extended header is too long.");
-    const pieces: Uint8Array[] = [];
-    for await (const piece of this.until(this.position + length)) pieces.push(piece);
-    return Buffer.concat(pieces);
+    const fragments: Uint8Array[] = [];
+    for await (const fragment of this.until(this.position + length)) fragments.push(fragment);
+    return Buffer.concat(fragments);
   }
 }
 
 async function* unpacked(archive: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const pieces = archive[Symbol.asyncIterator]();
+  const fragments = archive[Symbol.asyncIterator]();
   try {
-    const first = await pieces.next();
+    const first = await fragments.next();
     if (first.done) return;
     const start = Buffer.from(first.value.subarray(0, 8)).toString("hex");
     const [format] = Object.entries(otherStarts).find(([, bytes]) => start.startsWith(bytes)) ?? [];
@@ -168,21 +168,21 @@ async function* unpacked(archive: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
     }
     const all = (async function* () {
       yield first.value;
-      yield* { [Symbol.asyncIterator]: () => pieces };
+      yield* { [Symbol.asyncIterator]: () => fragments };
     })();
     // A failure reaches the reader of the last stream.
     yield* start.startsWith(gzipStart) ? pipeline(all, createGunzip(), noop) : all;
   } finally {
-    await pieces.return?.();
+    await fragments.return?.();
   }
 }
 
-async function* limited(pieces: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array> {
+async function* limited(fragments: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  for await (const piece of pieces) {
-    bytes += piece.length;
+  for await (const fragment of fragments) {
+    bytes += fragment.length;
     if (bytes > bytesMax) throw tooLarge(bytesMax);
-    yield piece;
+    yield fragment;
   }
 }
 

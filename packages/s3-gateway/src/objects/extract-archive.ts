@@ -138,16 +138,16 @@ async function* writesOf(call: Call, objects: AsyncIterable<ArchivedObject>): As
   for await (const { key, headers, entry } of objects) {
     const { size } = entry;
     const mutation = call.step((steps += 1));
-    const store = (pieces: AsyncIterable<Uint8Array> | readonly Uint8Array[]) => {
-      const openBody = () => bodyOfSource(iteratedSource(pieces), { size });
+    const store = (fragments: AsyncIterable<Uint8Array> | readonly Uint8Array[]) => {
+      const openBody = () => bodyOfSource(iteratedSource(fragments), { size });
       return queueByKey.run(key, () => storeObject(call, { key, headers, openBody, mutation }));
     };
     if (size > inlineBytesMax) {
       await store(entry.content);
       continue;
     }
-    const pieces: Uint8Array[] = [];
-    for await (const piece of entry.content) pieces.push(piece);
-    yield () => store(pieces);
+    const fragments: Uint8Array[] = [];
+    for await (const fragment of entry.content) fragments.push(fragment);
+    yield () => store(fragments);
   }
 }

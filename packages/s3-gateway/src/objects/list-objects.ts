@@ -219,7 +219,7 @@ function objectFieldsXml(file: FileInfo, time: string, { encodeKey, hasOwner, me
     ? `<ChecksumAlgorithm>${checksum.algorithm}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`
     : "";
   const owner = hasOwner ? ownerXml : "";
-  // Use a single template, because each extra piece is a string that has to be allocated and later copied.
+  // Use a single template, because each extra fragment is a string that has to be allocated and later copied.
   return `<Key>${key}</Key><LastModified>${time}</LastModified><ETag>&quot;${etag}&quot;</ETag>${sum}<Size>${file.plaintextSize ?? file.size}</Size><StorageClass>${storageClassOf(file)}</StorageClass>${owner}${metadata?.get(file) ?? ""}`;
 }
 

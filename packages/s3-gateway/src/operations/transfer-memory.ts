@@ -15,7 +15,7 @@ const mib = 1024 * kib;
 const bytesFor = {
   upload: (size) => 64 * kib + Math.min(size, 192 * kib),
   download: (size) => 64 * kib + Math.min(size, 192 * kib),
-  /** Pieces are collected for the hash or the cipher, and then wait for the other side. */
+  /** Fragments are collected for the hash or the cipher, and then wait for the other side. */
   encryption: (size) => Math.min(2 * size, 384 * kib),
   decryption: (size) => 256 * kib + Math.min(size, 384 * kib),
   /** It is read whole. */

@@ -10,9 +10,9 @@ interface Decoded {
   readonly trailer: readonly (readonly [string, string])[];
 }
 
-function decode(pieces: readonly string[], options: Partial<ChunkedDecoderOptions> = {}): Decoded {
+function decode(fragments: readonly string[], options: Partial<ChunkedDecoderOptions> = {}): Decoded {
   const decoder = new ChunkedDecoder({ signer: undefined, hasTrailer: true, ...options });
-  const content = pieces.flatMap((piece) => decoder.push(Buffer.from(piece, "latin1")));
+  const content = fragments.flatMap((fragment) => decoder.push(Buffer.from(fragment, "latin1")));
   return { content: Buffer.concat(content).toString("latin1"), trailer: [...decoder.end()] };
 }
 

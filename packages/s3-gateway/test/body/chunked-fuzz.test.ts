@@ -1,18 +1,18 @@
 import { expect } from "@jest/globals";
 import * as fc from "fast-check";
-import { anyEdit, codeOf, edited, fuzz, piecesOf, position } from "@quorumfs/test-support/fuzz";
+import { anyEdit, codeOf, edited, fuzz, fragmentsOf, position } from "@quorumfs/test-support/fuzz";
 import { ChunkedDecoder } from "../../src/body/chunked-decoder.js";
 import { S3Error } from "../../src/s3-error.js";
 import { chunkedBody, exampleSigner } from "./chunked-body.js";
 
 const trailer = ["x-amz-checksum-crc32:NhCmhg=="];
 
-function decode(pieces: readonly Buffer[], { isSigned, hasTrailer }: Record<"isSigned" | "hasTrailer", boolean>) {
+function decode(fragments: readonly Buffer[], { isSigned, hasTrailer }: Record<"isSigned" | "hasTrailer", boolean>) {
   const decoder = new ChunkedDecoder({ signer: isSigned ? exampleSigner() : undefined, hasTrailer });
   try {
-    const content = pieces.flatMap((piece) => decoder.push(piece));
+    const content = fragments.flatMap((fragment) => decoder.push(fragment));
     // The content is only views of the input, whatever size a chunk claims.
-    expect(content.every((view) => pieces.some(({ buffer }) => buffer === view.buffer))).toBe(true);
+    expect(content.every((view) => fragments.some(({ buffer }) => buffer === view.buffer))).toBe(true);
     return { outcome: "decoded", content: Buffer.concat(content).toString("latin1"), trailer: [...decoder.end()] };
   } catch (thrown) {
     return { outcome: codeOf(thrown, S3Error) };
@@ -38,7 +38,7 @@ fuzz("a chunked body has one result however it is split, and a signed one never 
     const valid = chunkedBody(chunks, { signer, ...(kind.hasTrailer && { trailer }) });
     const body = Buffer.concat([edited(Buffer.from(valid), edits), Buffer.from(tail)]);
     const result = decode([body], kind);
-    expect(decode(piecesOf(body, cuts), kind)).toEqual(result);
+    expect(decode(fragmentsOf(body, cuts), kind)).toEqual(result);
     const isIntact = body.toString("latin1") === valid;
     if (isIntact || (kind.isSigned && result.outcome === "decoded")) expect(result.content).toBe(chunks.join(""));
     return result.outcome;

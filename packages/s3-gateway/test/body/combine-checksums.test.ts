@@ -7,9 +7,9 @@ beforeAll(async () => {
   for (const algorithm of checksumAlgorithms) await loadChecksum(algorithm);
 });
 
-function checksumOf(algorithm: ChecksumAlgorithm, ...pieces: readonly Uint8Array[]): string {
+function checksumOf(algorithm: ChecksumAlgorithm, ...fragments: readonly Uint8Array[]): string {
   const hashes = contentHashes({ checksum: algorithm, sha256: true });
-  for (const piece of pieces) void hashes.update(piece);
+  for (const fragment of fragments) void hashes.update(fragment);
   return hashes.digest().checksum?.value ?? "";
 }
 
@@ -21,7 +21,7 @@ describe("checksums", () => {
     ["CRC64NVME", "ae8b14860a799888"],
     ["SHA1", "f7c3bc1d808e04732adf679965ccc34ca7ae3441"],
     ["SHA256", "15e2b0d3c33891ebb0f1ef609ec419420c20e320ce94c65fbc8c3312448eb225"],
-  ] as const)("computes the known %s of 123456789, whole or in pieces", (algorithm, hex) => {
+  ] as const)("computes the known %s of 123456789, whole or in fragments", (algorithm, hex) => {
     const text = Buffer.from("123456789");
     expect(Buffer.from(checksumOf(algorithm, text), "base64").toString("hex")).toBe(hex);
     expect(checksumOf(algorithm, text.subarray(0, 4), text.subarray(4))).toBe(checksumOf(algorithm, text));

@@ -11,7 +11,7 @@ const clock = systemClock();
 let server: LocalServer;
 let options: FileOptions = {};
 let outcome: Promise<unknown> = Promise.resolve();
-let onPiece: () => void = () => undefined;
+let onFragment: () => void = () => undefined;
 /** Stands for the checks that the gateway runs between the fields and the file. */
 let beforeFile: (request: IncomingMessage) => Promise<unknown> = async () => undefined;
 
@@ -22,9 +22,9 @@ beforeAll(async () => {
       await beforeFile(request);
       const file = form.openFile(options);
       let size = 0;
-      await file.writeTo(async (piece) => {
-        size += piece.length;
-        onPiece();
+      await file.writeTo(async (fragment) => {
+        size += fragment.length;
+        onFragment();
       });
       return { fields: [...form.fields], headers: form.headers, size, digests: file.check() };
     };
@@ -101,7 +101,7 @@ describe("a form", () => {
     const start = `--x\r\nContent-Disposition: form-data; name="file"\r\n\r\n${"x".repeat(100_000)}`;
     async function* endless(): AsyncGenerator<Buffer> {
       yield Buffer.from(start);
-      await new Promise<void>((resolve) => (onPiece = resolve));
+      await new Promise<void>((resolve) => (onFragment = resolve));
       controller.abort();
       yield Buffer.from("x");
     }

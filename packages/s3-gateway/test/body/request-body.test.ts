@@ -54,14 +54,14 @@ async function send({ payload = { kind: "unsigned" }, headers = {}, body = "", o
   return { open: () => openBody(request, head, authentication, { clock: systemClock(), ...options }), request, socket };
 }
 
-type Way = "whole" | "pieces";
+type Way = "whole" | "fragments";
 
 async function read(body: RequestBody, way: Way, sha256?: string): Promise<string> {
-  const pieces: Uint8Array[] = [];
-  if (way === "whole") pieces.push(await body.readAll(1 << 20));
-  else await body.writeTo(async (piece) => void pieces.push(piece));
+  const fragments: Uint8Array[] = [];
+  if (way === "whole") fragments.push(await body.readAll(1 << 20));
+  else await body.writeTo(async (fragment) => void fragments.push(fragment));
   body.check(sha256);
-  return Buffer.concat(pieces).toString();
+  return Buffer.concat(fragments).toString();
 }
 
 async function outcome(sent: Sent, way: Way = "whole", sha256?: string): Promise<string> {
@@ -94,7 +94,7 @@ function framed(
 const crc32 = { "x-amz-trailer": "x-amz-checksum-crc32" };
 const trailer = ["x-amz-checksum-crc32:NhCmhg=="];
 
-describe.each(["whole", "pieces"] as const)("a body, read as %s", (way) => {
+describe.each(["whole", "fragments"] as const)("a body, read as %s", (way) => {
   it.each<[string, Sent, string]>([
     ["a valid body", hello, "hello"],
     ["no body", {}, ""],
@@ -219,7 +219,7 @@ describe("a body", () => {
 
   it("gets a checksum of the requested algorithm, unless the client has sent its own", async () => {
     const own = (await send({ ...hello, options: { checksum: "CRC64NVME" } })).open();
-    await read(own, "pieces");
+    await read(own, "fragments");
     expect(own.check().checksum?.algorithm).toBe("CRC64NVME");
     const theirs = (
       await send(withHeaders({ "x-amz-checksum-crc32": "NhCmhg==" }, { options: { checksum: "CRC64NVME" } }))
@@ -256,7 +256,7 @@ describe("a body", () => {
     expect(await ended).toBe("received");
   });
 
-  it("neither ends nor times out while its sink is busy with the last piece", async () => {
+  it("neither ends nor times out while its sink is busy with the last fragment", async () => {
     const clock = new VirtualClock();
     const { open, request } = await send({ ...hello, options: { clock } });
     let [release, outcome] = [() => {}, "not yet"];
@@ -270,12 +270,12 @@ describe("a body", () => {
     await reading;
   });
 
-  it("keeps a piece whole while its sink is busy, and hashes the chunks that it is shown only once", async () => {
+  it("keeps a fragment whole while its sink is busy, and hashes the chunks that it is shown only once", async () => {
     const body = (await send(hello)).open();
     const inspect = body.inspectChunks();
-    await body.writeTo(async (piece) => {
+    await body.writeTo(async (fragment) => {
       await new Promise((resolve) => setImmediate(resolve));
-      await inspect(piece);
+      await inspect(fragment);
     });
     expect(body.check().md5).toBe(createHash("md5").update("hello").digest("hex"));
   });

@@ -22,10 +22,10 @@ beforeAll(async () => {
       const head = requestHeadOf(request);
       const authentication = authenticate(head, { credentials, nowMs: clock.wallMs(), domains: [] });
       const body = openBody(request, head, authentication, { clock });
-      const pieces: Uint8Array[] = [];
-      if (head.path.endsWith("/whole")) pieces.push(await body.readAll(1 << 20));
-      else await body.writeTo((piece) => void pieces.push(Buffer.from(piece)));
-      seen = { payload: authentication.payload.kind, content: Buffer.concat(pieces), digests: body.check() };
+      const fragments: Uint8Array[] = [];
+      if (head.path.endsWith("/whole")) fragments.push(await body.readAll(1 << 20));
+      else await body.writeTo((fragment) => void fragments.push(Buffer.from(fragment)));
+      seen = { payload: authentication.payload.kind, content: Buffer.concat(fragments), digests: body.check() };
     };
     seen = undefined;
     read().then(
@@ -74,10 +74,10 @@ describe("SDK bodies", () => {
   });
 
   it("decodes a large stream", async () => {
-    const piece = Buffer.from("0123456789abcdef".repeat(4096));
-    const Body = Readable.from(Array.from({ length: 100 }, () => piece));
-    await put({ Body, ContentLength: 100 * piece.length });
-    expect(seen?.content.equals(Buffer.concat(Array.from({ length: 100 }, () => piece)))).toBe(true);
+    const fragment = Buffer.from("0123456789abcdef".repeat(4096));
+    const Body = Readable.from(Array.from({ length: 100 }, () => fragment));
+    await put({ Body, ContentLength: 100 * fragment.length });
+    expect(seen?.content.equals(Buffer.concat(Array.from({ length: 100 }, () => fragment)))).toBe(true);
   });
 
   it("accepts an empty body", async () => {

@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "@jest/globals";
-import { anyEdit, codeOf, edited, fuzz, overwrite, piecesOf, position } from "@quorumfs/test-support/fuzz";
+import { anyEdit, codeOf, edited, fuzz, overwrite, fragmentsOf, position } from "@quorumfs/test-support/fuzz";
 import * as fc from "fast-check";
 import { pack } from "tar-stream";
 import { tarEntries } from "../../src/body/tar-entries.js";
@@ -20,16 +20,16 @@ function member(type: string, name: string, content = "", { size = content.lengt
   return Buffer.concat([header, Buffer.from(content, "latin1"), Buffer.alloc(-content.length & 511)]);
 }
 
-async function read(pieces: readonly Buffer[]) {
+async function read(fragments: readonly Buffer[]) {
   const entries = [];
-  for await (const entry of tarEntries(Readable.from(pieces), 2 ** 24))
+  for await (const entry of tarEntries(Readable.from(fragments), 2 ** 24))
     entries.push({ ...entry, content: await text(entry.content) });
   return entries;
 }
 
 const file = member("0", "a", "content");
 
-test("long names are read in all three formats, wherever the pieces end", async () => {
+test("long names are read in all three formats, wherever the fragments end", async () => {
   const names = [`${"folder/".repeat(20)}ustar`, `${"é".repeat(200)}pax`, "gnu".repeat(50)];
   const archive = pack();
   for (const name of names.slice(0, 2)) archive.entry({ name }, "content");
@@ -82,7 +82,7 @@ fuzz("an archive is read to its end, or refused", {
   run: async ({ members, isGzipped, edits, cuts }) => {
     const bytes = edited(isGzipped ? gzipSync(Buffer.concat(members)) : Buffer.concat(members), edits);
     try {
-      for await (const { size, content } of tarEntries(Readable.from(piecesOf(bytes, cuts)), 2 ** 24))
+      for await (const { size, content } of tarEntries(Readable.from(fragmentsOf(bytes, cuts)), 2 ** 24))
         expect(await buffer(content)).toHaveLength(size);
       return "read";
     } catch (thrown) {

@@ -11,15 +11,15 @@ test("a download that fails to write counts as abandoned, even before the socket
   const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
   client.write("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
   const [, response] = await once(server, "request");
-  const piece = new Uint8Array(1000);
+  const fragment = new Uint8Array(1000);
   const body = {
     writeTo: async (sink) => {
-      await sink(piece);
+      await sink(fragment);
       client.resetAndDestroy();
-      for (let count = 1; count < 1000; count += 1) await sink(piece);
+      for (let count = 1; count < 1000; count += 1) await sink(fragment);
     },
   };
-  const answer = { status: 200, headers: { "Content-Length": 1000 * piece.length }, body };
+  const answer = { status: 200, headers: { "Content-Length": 1000 * fragment.length }, body };
   await writeAnswer(response, answer, { isHead: false, extraHeaders: {}, onFirstByte: noop });
   expect({ destroyed: response.destroyed, finished: response.writableFinished }).toEqual({
     destroyed: true,

@@ -29,7 +29,8 @@ async function answered(
     slowAnswer(call, work).then(async (answer) => {
       let text = "";
       if (typeof answer.body === "string") text = answer.body;
-      else for await (const piece of answer.body as AsyncIterable<Uint8Array>) text += Buffer.from(piece).toString();
+      else
+        for await (const fragment of answer.body as AsyncIterable<Uint8Array>) text += Buffer.from(fragment).toString();
       return { answer, text };
     }),
   );

@@ -344,7 +344,8 @@ test("a flipped bit ends a download before the first byte of its segment", async
   await expect(s3("GetObject", { Key: "flipped", Range: "bytes=-1", ...customer })).rejects.toThrow("damaged");
   let received = 0;
   const download = async () => {
-    for await (const piece of (await s3("GetObject", { Key: "flipped", ...customer })).Body) received += piece.length;
+    for await (const fragment of (await s3("GetObject", { Key: "flipped", ...customer })).Body)
+      received += fragment.length;
   };
   await expect(download()).rejects.toThrow(/aborted|reset/i);
   expect(received).toBeLessThanOrEqual(segment);

@@ -44,7 +44,7 @@ function gateway(failureOf = (_name, _running): unknown => undefined, tookMs = 1
       }),
     );
     let text = "";
-    for await (const piece of typeof body === "string" ? [body] : body) text += piece;
+    for await (const fragment of typeof body === "string" ? [body] : body) text += fragment;
     expect(text).toContain("<DeleteResult");
     return text.match(/(?<=<Code>)\w+/g) ?? [];
   }

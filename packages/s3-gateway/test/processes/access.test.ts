@@ -204,15 +204,15 @@ describe("hostile requests", () => {
   test("the endless body of a refused request is cut off", async () => {
     const { hostname, port } = new URL(cluster.s3Url);
     const socket = connect({ host: hostname, port: Number(port) });
-    const piece = Buffer.alloc(256 * 1024);
+    const fragment = Buffer.alloc(256 * 1024);
     let sent = 0;
     socket.on("error", () => undefined).resume();
     const closed = new Promise((resolve) => socket.once("close", resolve));
     socket.write(`PUT /${Bucket}/x HTTP/1.1\r\nHost: a\r\nContent-Length: 100000000000\r\n\r\n`);
     const send = (): void => {
       while (!socket.destroyed && sent < 256 * 1024 * 1024) {
-        sent += piece.length;
-        if (!socket.write(piece)) return void socket.once("drain", send);
+        sent += fragment.length;
+        if (!socket.write(fragment)) return void socket.once("drain", send);
       }
       socket.destroy();
     };
@@ -228,7 +228,7 @@ function answerTo({ path, host }: { readonly path: string; readonly host: string
   return new Promise((resolve, reject) => {
     request({ host: hostname, port, path, headers: { Host: host } }, (response) => {
       let body = "";
-      response.setEncoding("utf8").on("data", (piece: string) => (body += piece));
+      response.setEncoding("utf8").on("data", (fragment: string) => (body += fragment));
       response.on("end", () => resolve(`${response.statusCode} ${body}`)).on("error", reject);
     })
       .on("error", reject)

@@ -37,13 +37,13 @@ test("an append adds to the end, keeps metadata and tags, and gives the object a
 });
 
 test("offset 0 creates an object, which then accepts appends of any size", async () => {
-  const pieces = [0, 5, 200_000, 0, 7, 5 * mebibyte, 300_000].map((size, seed) => sample(size, seed));
+  const fragments = [0, 5, 200_000, 0, 7, 5 * mebibyte, 300_000].map((size, seed) => sample(size, seed));
   let size = 0;
-  for (const piece of pieces) {
-    const { Size } = await put("grown", piece, { WriteOffsetBytes: size });
-    expect(Size).toBe((size += piece.length));
+  for (const fragment of fragments) {
+    const { Size } = await put("grown", fragment, { WriteOffsetBytes: size });
+    expect(Size).toBe((size += fragment.length));
   }
-  expect(sha256(await stored("grown"))).toBe(sha256(Buffer.concat(pieces)));
+  expect(sha256(await stored("grown"))).toBe(sha256(Buffer.concat(fragments)));
   await put("large", sample(200_000, 1), { WriteOffsetBytes: 0 });
   expect(sha256(await stored("large"))).toBe(sha256(sample(200_000, 1)));
   await expect(put("absent", "a", { WriteOffsetBytes: 1 })).rejects.toMatchObject({ name: "NoSuchKey" });

@@ -305,18 +305,22 @@ describe("the early refusal of a large request", () => {
   }
 
   /** Sends the whole request before reading the response, as Python's clients do. */
-  async function answerAfterSending(start: string, headers: readonly string[], pieces: readonly (string | Buffer)[]) {
+  async function answerAfterSending(
+    start: string,
+    headers: readonly string[],
+    fragments: readonly (string | Buffer)[],
+  ) {
     const socket = connect({ host: "127.0.0.1", port: Number(new URL(cluster.s3Url).port) }).pause();
     socket.on("error", () => undefined);
     try {
-      for (const piece of [
+      for (const fragment of [
         [`${start} HTTP/1.1`, "Host: a", ...signed(start, headers), "", ""].join("\r\n"),
-        ...pieces,
+        ...fragments,
       ]) {
-        await new Promise((resolve, reject) => socket.write(piece, (error) => (error ? reject(error) : resolve(0))));
+        await new Promise((resolve, reject) => socket.write(fragment, (error) => (error ? reject(error) : resolve(0))));
       }
       let answer = "";
-      for await (const piece of socket) if ((answer += String(piece)).includes("</Error>")) break;
+      for await (const fragment of socket) if ((answer += String(fragment)).includes("</Error>")) break;
       return answer;
     } finally {
       socket.destroy();

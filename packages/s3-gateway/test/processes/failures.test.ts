@@ -13,7 +13,7 @@ import {
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
-import { mebibyte, type Program, sample, samplePieces, sha256, waitUntil } from "@quorumfs/test-support";
+import { mebibyte, type Program, sample, sampleFragments, sha256, waitUntil } from "@quorumfs/test-support";
 import { CuttingProxy } from "@quorumfs/test-support/s3";
 import { isSoak } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
@@ -48,11 +48,11 @@ describe("a crash", () => {
     let sent = 0;
     let killed: Promise<void> | undefined;
     function* content() {
-      for (const piece of samplePieces(size, 1)) {
-        hash.update(piece);
-        sent += piece.length;
+      for (const fragment of sampleFragments(size, 1)) {
+        hash.update(fragment);
+        sent += fragment.length;
         if (sent >= 0.7 * size) killed ??= cluster.kill(2);
-        yield piece;
+        yield fragment;
       }
     }
     const params = { Bucket, Key: "large", Body: Readable.from(content()) };
@@ -63,7 +63,7 @@ describe("a crash", () => {
     const { Body, ContentLength } = await first.send(new GetObjectCommand({ Bucket, Key: "large" }));
     expect(ContentLength).toBe(size);
     const found = createHash("sha256");
-    for await (const piece of Body as Readable) found.update(piece as Buffer);
+    for await (const fragment of Body as Readable) found.update(fragment as Buffer);
     expect(found.digest("hex")).toBe(hash.digest("hex"));
     await client.send(new DeleteObjectCommand({ Bucket, Key: "large" }));
     await cluster.restart(2);

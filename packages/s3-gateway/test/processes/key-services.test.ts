@@ -230,7 +230,7 @@ describeWith("vault")("Vault", () => {
     const args = ["server", "-dev-tls", `-dev-tls-cert-dir=${cluster.directory}`, `-dev-listen-address=${address}`];
     const env = { PATH: process.env["PATH"], HOME: cluster.directory, VAULT_DEV_ROOT_TOKEN_ID: rootToken };
     vault = spawn("vault", args, { env, stdio: ["ignore", "pipe", "ignore"] });
-    vault.stdout.on("data", (piece) => (output += piece));
+    vault.stdout.on("data", (fragment) => (output += fragment));
     await waitUntil("Vault has started", () => output.includes("Root Token"));
     await post("sys/mounts/transit", { type: "transit" });
     await post("transit/keys/main");

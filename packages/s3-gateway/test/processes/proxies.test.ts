@@ -173,7 +173,7 @@ for (const [name, configure] of Object.entries(proxies)) {
       proxy = spawn(name, configure(join(home, "config"), port), { env, stdio: ["ignore", "ignore", "pipe"] });
       ended = once(proxy, "close");
       let log = "";
-      proxy.stderr?.on("data", (piece) => (log += String(piece)));
+      proxy.stderr?.on("data", (fragment) => (log += String(fragment)));
       endpoint = `https://localhost:${port}`;
       await waitUntil(`${name} is serving`, async () => {
         if (proxy.exitCode !== null) throw new Error(`${name} has ended:\n${log}`);

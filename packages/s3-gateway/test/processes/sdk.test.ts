@@ -14,7 +14,7 @@ import {
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { inPieces, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
+import { inFragments, mebibyte, readAll, sample, sha256, waitUntil } from "@quorumfs/test-support";
 import { soakTest } from "@quorumfs/test-support/suite";
 import { type GatewayCluster, startGatewayCluster } from "../support/gateway-cluster.js";
 
@@ -191,7 +191,7 @@ describe("access keys", () => {
 describe("transfers", () => {
   test("uploads a stream of unknown length in parts", async () => {
     const content = sample(5 * mebibyte + 5, 3);
-    const Body = Readable.from(inPieces(content, 100_000));
+    const Body = Readable.from(inFragments(content, 100_000));
     await new Upload({ client, params: { Bucket, Key: "stream", Body } }).done();
     expect(await head("stream")).toMatchObject({ ContentLength: content.length, ETag: expect.stringMatching(/-2"$/) });
     expect(sha256(await get("stream"))).toBe(sha256(content));
@@ -243,8 +243,8 @@ describe("transfers", () => {
 soakTest(
   "CopyObject copies more than 5 GiB, which AWS refuses and Nextcloud relies on",
   async () => {
-    const piece = sample(mebibyte, 5);
-    const { file } = await cluster.admin.put("files/huge", Readable.from(Array(5 * 1024 + 1).fill(piece)));
+    const fragment = sample(mebibyte, 5);
+    const { file } = await cluster.admin.put("files/huge", Readable.from(Array(5 * 1024 + 1).fill(fragment)));
     await client.send(new CopyObjectCommand({ Bucket, Key: "huge-copy", CopySource: "files/huge" }));
     expect((await cluster.admin.stat("files/huge-copy")).file).toMatchObject({ size: file.size, etag: file.etag });
   },

@@ -98,7 +98,7 @@ function hashOf(previousHash: string, hashedBytes: Uint8Array): string {
   return createHash("sha256").update(Buffer.from(previousHash, "hex")).update(hashedBytes).digest("hex");
 }
 
-/** Reads a log in pieces of any size, and verifies it block by block. */
+/** Reads a log in fragments of any size, and verifies it block by block. */
 export class AuditChainReader {
   #hash: string;
   #pending: Buffer = Buffer.alloc(0);

@@ -11,10 +11,10 @@ export class ContentProof {
   #bytes = 0;
 
   /** @returns whether the content is still small enough to have a proof */
-  add(piece: Uint8Array): boolean {
-    this.#bytes += piece.length;
+  add(fragment: Uint8Array): boolean {
+    this.#bytes += fragment.length;
     if (this.#bytes > inlineBytesMax) return false;
-    this.#hash.update(piece);
+    this.#hash.update(fragment);
     return true;
   }
 

@@ -18,20 +18,20 @@ function chainOf(blocks: readonly (readonly string[])[]): readonly Buffer[] {
   });
 }
 
-function read(text: Uint8Array, pieceBytes = text.length): readonly SealedBlock[] {
+function read(text: Uint8Array, fragmentBytes = text.length): readonly SealedBlock[] {
   const reader = new AuditChainReader(firstAuditPoint.hash);
-  const pieces = Array.from({ length: Math.ceil(text.length / pieceBytes) }, (_, index) =>
-    text.subarray(index * pieceBytes, (index + 1) * pieceBytes),
+  const fragments = Array.from({ length: Math.ceil(text.length / fragmentBytes) }, (_, index) =>
+    text.subarray(index * fragmentBytes, (index + 1) * fragmentBytes),
   );
-  return pieces.flatMap((piece) => reader.read(piece));
+  return fragments.flatMap((fragment) => reader.read(fragment));
 }
 
 const written = chainOf([['{"at":1}', '{"at":2}'], ['{"at":3,"path":"sealed\\n{"}'], [], ['{"at":4}']]);
 const whole = Buffer.concat(written);
 
-test("every block verifies, however the text is split into pieces", () => {
-  for (let pieceBytes = 1; pieceBytes <= whole.length; pieceBytes += 1) {
-    const blocks = read(whole, pieceBytes);
+test("every block verifies, however the text is split into fragments", () => {
+  for (let fragmentBytes = 1; fragmentBytes <= whole.length; fragmentBytes += 1) {
+    const blocks = read(whole, fragmentBytes);
     expect(blocks.map(({ seal, isWhole }) => [seal.entries, isWhole])).toEqual([
       [2, true],
       [3, true],

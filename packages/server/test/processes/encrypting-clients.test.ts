@@ -38,17 +38,17 @@ const testWithMount = testIf(canMountIn(mountNamespaces), "root and /dev/fuse");
 /** `other` has none of the keys that `fs` has cached, and `keyless` gets none. */
 let cluster, login, fs, other, keyless, s3;
 
-const sha = (...pieces) => hash("sha256", Buffer.concat(pieces.map((piece) => Buffer.from(piece))));
+const sha = (...fragments) => hash("sha256", Buffer.concat(fragments.map((fragment) => Buffer.from(fragment))));
 const textOf = async (getting) => Buffer.from((await getting).content).toString();
 const newId = () => randomBytes(16).toString("hex");
 
 /** Expects that the file is encrypted, and has this content for S3 and for another client. */
-async function expectStored(name: string, ...pieces) {
+async function expectStored(name: string, ...fragments) {
   const [Bucket, Key] = name.split(/\/(.*)/);
   const { Body, ServerSideEncryption, SSEKMSKeyId } = await send(s3, "GetObject", { Bucket, Key });
-  expect(sha(await Body.transformToByteArray())).toBe(sha(...pieces));
+  expect(sha(await Body.transformToByteArray())).toBe(sha(...fragments));
   expect(SSEKMSKeyId ?? ServerSideEncryption).toBe({ kms: "second", aes: "AES256" }[Bucket] ?? "main");
-  expect(sha((await other.get(name)).content)).toBe(sha(...pieces));
+  expect(sha((await other.get(name)).content)).toBe(sha(...fragments));
 }
 
 async function inMountNamespace(script: string): Promise<string> {
@@ -128,9 +128,13 @@ test("ranges, streams and handles read what S3 has written", async () => {
   expect(handle.file.size).toBe(whole.length);
   for (const offset of [0, 1, 262_143, 262_144, 4 * mib - 600, large.length - 2, whole.length]) {
     for (const length of [0, 1, 5, 600_000]) {
-      const [range, pieces] = [{ offset, length }, []];
-      for await (const piece of (await fs.read("kms/ranges", range)).body) pieces.push(piece);
-      const hashes = [sha(...pieces), sha((await fs.get("kms/ranges", range)).content), sha(await handle.read(range))];
+      const [range, fragments] = [{ offset, length }, []];
+      for await (const fragment of (await fs.read("kms/ranges", range)).body) fragments.push(fragment);
+      const hashes = [
+        sha(...fragments),
+        sha((await fs.get("kms/ranges", range)).content),
+        sha(await handle.read(range)),
+      ];
       expect(hashes).toEqual(Array(3).fill(sha(whole.subarray(offset, offset + length))));
     }
   }
@@ -140,26 +144,26 @@ test("what a handle has returned stays the caller's, while other reads reuse the
   await fs.put("kms/kept", large);
   using handle = await fs.open("kms/kept");
   const readAll = async (length: number) => {
-    const pieces = [];
-    for (let offset = 0; offset < large.length; offset += length) pieces.push(await handle.read({ offset, length }));
-    return pieces;
+    const fragments = [];
+    for (let offset = 0; offset < large.length; offset += length) fragments.push(await handle.read({ offset, length }));
+    return fragments;
   };
   // More readers than segments are kept, so that they evict each other's.
   const results = await Promise.all([20_000, 100_001, 262_144, 600_000, mib, 3 * mib].map(readAll));
-  expect(results.map((pieces) => sha(...pieces))).toEqual(results.map(() => sha(large)));
+  expect(results.map((fragments) => sha(...fragments))).toEqual(results.map(() => sha(large)));
 });
 
 test("appends of any size continue a file, also after a restore has stored it in one piece", async () => {
-  const pieces = [];
+  const fragments = [];
   for (const size of [3, 100_000, 100_000, 10, 10, 5 * mib, 600_000, 1, "restore", 1, 400_000]) {
     if (size === "restore") {
       const { file, content } = await fs.get("aes/log", { ciphertext: true });
       await fs.put("aes/log", content, { ciphertext: true, attributes: file.attributes });
       continue;
     }
-    pieces.push(randomBytes(size));
-    expect((await fs.append("aes/log", pieces.slice(-1))).file.size).toBe(Buffer.concat(pieces).length);
-    await expectStored("aes/log", ...pieces);
+    fragments.push(randomBytes(size));
+    expect((await fs.append("aes/log", fragments.slice(-1))).file.size).toBe(Buffer.concat(fragments).length);
+    await expectStored("aes/log", ...fragments);
   }
 });
 

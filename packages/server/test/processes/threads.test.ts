@@ -155,10 +155,10 @@ describe("a gateway's threads", () => {
     const path = paths.find((candidate) => readFileSync(candidate).includes(Body.subarray(0, 32)));
     writeFileSync(path, readFileSync(path).fill(0, 2_500_000, 2_500_100));
 
-    const pieces = [];
+    const fragments = [];
     const { Body: stream } = await one.send("GetObject", { Key: "damaged" });
-    await expect(stream.forEach((piece) => void pieces.push(piece))).rejects.toThrow("aborted");
-    const received = Buffer.concat(pieces);
+    await expect(stream.forEach((fragment) => void fragments.push(fragment))).rejects.toThrow("aborted");
+    const received = Buffer.concat(fragments);
     expect(received.equals(Body.subarray(0, received.length))).toBe(true);
     await cluster.server.said(/chunk.damaged/);
   });

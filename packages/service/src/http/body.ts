@@ -19,19 +19,19 @@ export async function readJson(request: IncomingMessage, clock: Clock, bytesMax 
     throw new Refusal(415, "invalid_argument", "the body must be JSON, with Content-Type: application/json");
   }
   const cancel = clock.after(jsonWithinMs, () => request.destroy());
-  const pieces: Buffer[] = [];
+  const fragments: Buffer[] = [];
   let bytes = 0;
   try {
-    for await (const piece of piecesOf(request)) {
-      bytes += piece.length;
+    for await (const fragment of fragmentsOf(request)) {
+      bytes += fragment.length;
       if (bytes > bytesMax) throw new Refusal(413, "invalid_argument", `the body is larger than ${bytesMax} bytes`);
-      pieces.push(piece);
+      fragments.push(fragment);
     }
   } finally {
     cancel();
   }
   try {
-    const parsed: unknown = JSON.parse(Buffer.concat(pieces).toString("utf8"));
+    const parsed: unknown = JSON.parse(Buffer.concat(fragments).toString("utf8"));
     return parsed;
   } catch {
     throw invalidArgument("the body is not JSON");
@@ -39,7 +39,7 @@ export async function readJson(request: IncomingMessage, clock: Clock, bytesMax 
 }
 
 /** Iterates over a request's body. A response can still be sent if the reader stops early. */
-export function piecesOf(request: IncomingMessage): AsyncIterable<Buffer> {
+export function fragmentsOf(request: IncomingMessage): AsyncIterable<Buffer> {
   return request.iterator({ destroyOnReturn: false });
 }
 

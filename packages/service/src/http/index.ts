@@ -1,7 +1,7 @@
 export { askGateway } from "./adapters/ask-gateway.js";
 export { type HttpServing, serveHttp } from "./adapters/serve-http.js";
 export { sortConnections } from "./adapters/sort-connections.js";
-export { Fields, piecesOf, readJson } from "./body.js";
+export { Fields, fragmentsOf, readJson } from "./body.js";
 export { clientAddressOf, isTrustedProxy, parseTrustedProxies } from "./client-address.js";
 export { claimedClientsOf, isDirectFromLoopback, isLoopback } from "./own-host.js";
 export { isEncrypted, allowsPlaintextDefault } from "./plaintext.js";

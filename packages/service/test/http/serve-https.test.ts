@@ -40,7 +40,7 @@ function askTls({ port }: HttpServing, options: RequestOptions = {}): Promise<An
       const subject =
         response.socket instanceof TLSSocket ? String(response.socket.getPeerCertificate().subject.CN) : "";
       let text = "";
-      response.setEncoding("utf8").on("data", (piece: string) => (text += piece));
+      response.setEncoding("utf8").on("data", (fragment: string) => (text += fragment));
       response.on("end", () => resolve({ text, subject }));
     });
     asked.on("error", reject);

@@ -27,7 +27,7 @@ import {
   lengthOf,
   type OpenDirectory,
   type OpenFile,
-  piecesAfter,
+  fragmentsAfter,
 } from "../content/file-system.js";
 
 export const createFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL;
@@ -87,8 +87,8 @@ class NodeFile implements OpenFile {
     this.#isForWriting = isForWriting;
   }
 
-  write(pieces: readonly Uint8Array[], position: number): Promise<void> {
-    return inPool((end) => writeAll(this.#descriptor, pieces, position, end));
+  write(fragments: readonly Uint8Array[], position: number): Promise<void> {
+    return inPool((end) => writeAll(this.#descriptor, fragments, position, end));
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
@@ -131,13 +131,13 @@ class NodeDirectory implements OpenDirectory {
 
 type End = (error: Error | null) => void;
 
-export function writeAll(descriptor: number, pieces: readonly Uint8Array[], position: number, end: End): void {
-  const length = lengthOf(pieces);
+export function writeAll(descriptor: number, fragments: readonly Uint8Array[], position: number, end: End): void {
+  const length = lengthOf(fragments);
   if (length === 0) return end(null);
-  writev(descriptor, pieces, position, (error, written) => {
+  writev(descriptor, fragments, position, (error, written) => {
     if (error || written === length) end(error);
     else if (written === 0) end(new Error("the disk accepted no bytes"));
-    else writeAll(descriptor, piecesAfter(pieces, written), position + written, end);
+    else writeAll(descriptor, fragmentsAfter(fragments, written), position + written, end);
   });
 }
 

@@ -1,6 +1,6 @@
 import { assert, bulkPieceBytesMax } from "@quorumfs/core";
 import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
-import { closeUnwatched, done, lengthOf, type OpenFile, piecesAfter } from "./file-system.js";
+import { closeUnwatched, done, lengthOf, type OpenFile, fragmentsAfter } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
 
 /** Fewer bytes are not worth a direct write of their own, and wait in the buffer for more. */
@@ -30,13 +30,13 @@ export class DirectWriter implements OpenFile {
     this.#options = options;
   }
 
-  async write(pieces: readonly Uint8Array[], position: number): Promise<void> {
+  async write(fragments: readonly Uint8Array[], position: number): Promise<void> {
     assert(position === this.#written + this.#bufferedBytes, "direct writes can only append");
     const { file, openDirect } = this.#options;
-    let rest = pieces;
+    let rest = fragments;
     while (rest.length > 0) {
       let pages = this.#bufferedBytes === 0 ? leadingPages(rest) : [];
-      if (lengthOf(pages) >= directBytesMin) rest = piecesAfter(rest, lengthOf(pages));
+      if (lengthOf(pages) >= directBytesMin) rest = fragmentsAfter(rest, lengthOf(pages));
       else {
         const buffer = (this.#buffer ??= alignedBuffers.take(bulkPieceBytesMax));
         rest = this.#collect(rest, buffer);
@@ -86,14 +86,14 @@ export class DirectWriter implements OpenFile {
   }
 
   /** Copies as much as fits into the buffer. @returns the rest */
-  #collect(pieces: readonly Uint8Array[], buffer: Uint8Array): readonly Uint8Array[] {
+  #collect(fragments: readonly Uint8Array[], buffer: Uint8Array): readonly Uint8Array[] {
     const before = this.#bufferedBytes;
-    for (const piece of pieces) {
-      const part = piece.subarray(0, buffer.length - this.#bufferedBytes);
+    for (const fragment of fragments) {
+      const part = fragment.subarray(0, buffer.length - this.#bufferedBytes);
       buffer.set(part, this.#bufferedBytes);
       this.#bufferedBytes += part.length;
     }
-    return piecesAfter(pieces, this.#bufferedBytes - before);
+    return fragmentsAfter(fragments, this.#bufferedBytes - before);
   }
 
   #releaseBuffer(): void {
@@ -102,13 +102,13 @@ export class DirectWriter implements OpenFile {
   }
 }
 
-/** The whole, aligned pages with which the pieces begin. */
-function leadingPages(pieces: readonly Uint8Array[]): Uint8Array[] {
+/** The whole, aligned pages with which the fragments begin. */
+function leadingPages(fragments: readonly Uint8Array[]): Uint8Array[] {
   const pages: Uint8Array[] = [];
-  for (const piece of pieces) {
-    if (piece.length < pageBytes || !isAligned(piece)) break;
-    const excess = piece.length % pageBytes;
-    pages.push(piece.subarray(0, piece.length - excess));
+  for (const fragment of fragments) {
+    if (fragment.length < pageBytes || !isAligned(fragment)) break;
+    const excess = fragment.length % pageBytes;
+    pages.push(fragment.subarray(0, fragment.length - excess));
     if (excess > 0) break;
   }
   return pages;

@@ -3,7 +3,7 @@ import { ignoreMissing } from "@quorumfs/platform";
 import type { DiskTrust } from "./disk-trust.js";
 import type { FileSystem, OpenFile } from "./file-system.js";
 
-const pieceBytes = 256 * 1024;
+const fragmentBytes = 256 * 1024;
 
 /** Copies a file into a new, durable one, and closes it. @returns the bytes copied */
 export async function copyToDraft(
@@ -13,12 +13,12 @@ export async function copyToDraft(
   try {
     const target = await fileSystem.create(draft);
     try {
-      const piece = Buffer.allocUnsafe(pieceBytes);
+      const fragment = Buffer.allocUnsafe(fragmentBytes);
       let length = 0;
       for (;;) {
-        const bytesRead = await source.read(piece, length);
+        const bytesRead = await source.read(fragment, length);
         if (bytesRead === 0) break;
-        await target.write([piece.subarray(0, bytesRead)], length);
+        await target.write([fragment.subarray(0, bytesRead)], length);
         length += bytesRead;
       }
       await target.finish?.();

@@ -43,8 +43,8 @@ export class FileDraft implements ContentDraft {
     return this.writev([bytes]);
   }
 
-  writev(pieces: readonly Uint8Array[]): Promise<void> {
-    return this.#start(() => this.#write(pieces));
+  writev(fragments: readonly Uint8Array[]): Promise<void> {
+    return this.#start(() => this.#write(fragments));
   }
 
   publish(): Promise<string> {
@@ -67,12 +67,12 @@ export class FileDraft implements ContentDraft {
     return running;
   }
 
-  async #write(pieces: readonly Uint8Array[]): Promise<void> {
+  async #write(fragments: readonly Uint8Array[]): Promise<void> {
     this.#enter("writing");
     try {
       this.#created ??= await this.#create();
-      await this.#created.file.write(pieces, this.#length);
-      this.#length += lengthOf(pieces);
+      await this.#created.file.write(fragments, this.#length);
+      this.#length += lengthOf(fragments);
     } catch (error) {
       throw (this.#failure = this.#refusalOf(error));
     } finally {

@@ -36,8 +36,8 @@ export interface ReadOptions {
 }
 
 export interface OpenFile {
-  /** Writes all of the pieces, one after the other. */
-  write(pieces: readonly Uint8Array[], position: number): Promise<void>;
+  /** Writes all of the fragments, one after the other. */
+  write(fragments: readonly Uint8Array[], position: number): Promise<void>;
   /** Returns how many bytes were put into `target`; 0 at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>;
   /** Flushes buffered data; no writes may follow. Absent on files that do not buffer. */
@@ -54,17 +54,17 @@ export interface OpenDirectory {
   close(): Promise<void>;
 }
 
-export function lengthOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, { length }) => sum + length, 0);
+export function lengthOf(fragments: readonly Uint8Array[]): number {
+  return fragments.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** The pieces without their first `bytes` bytes. */
-export function piecesAfter(pieces: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
+/** The fragments without their first `bytes` bytes. */
+export function fragmentsAfter(fragments: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
   const rest: Uint8Array[] = [];
   let toSkip = bytes;
-  for (const piece of pieces) {
-    if (toSkip < piece.length) rest.push(piece.subarray(toSkip));
-    toSkip = Math.max(0, toSkip - piece.length);
+  for (const fragment of fragments) {
+    if (toSkip < fragment.length) rest.push(fragment.subarray(toSkip));
+    toSkip = Math.max(0, toSkip - fragment.length);
   }
   return rest;
 }

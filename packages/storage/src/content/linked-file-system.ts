@@ -125,8 +125,8 @@ function withHeader(file: OpenFile, headBytes: number): OpenFile {
   const header = Buffer.alloc(headerBytes);
   header.writeUInt32LE(~headBytes >>> 0, header.writeUInt32LE(headBytes));
   return {
-    write: (pieces, position) =>
-      position === 0 ? file.write([header, ...pieces], 0) : file.write(pieces, headerBytes + position),
+    write: (fragments, position) =>
+      position === 0 ? file.write([header, ...fragments], 0) : file.write(fragments, headerBytes + position),
     read: (target, position) => file.read(target, headerBytes + position),
     finish: async () => file.finish?.(),
     sync: () => file.sync(),

@@ -1,5 +1,5 @@
 /**
- * Recently read files stay open: a chunk is read in several pieces, and opening costs as much as reading. A file
+ * Recently read files stay open: a chunk is read in several fragments, and opening costs as much as reading. A file
  * that is removed meanwhile is closed when its last reader has finished.
  */
 import type { OpenFile } from "./file-system.js";

@@ -212,21 +212,21 @@ class EncryptedWriter implements OpenFile {
     this.#key = options.key;
   }
 
-  async write(pieces: readonly Uint8Array[], position: number): Promise<void> {
+  async write(fragments: readonly Uint8Array[], position: number): Promise<void> {
     assert(position === this.#length, "an encrypted file is written from its beginning to its end");
     const blocks: Uint8Array[][] = [];
-    for (const piece of pieces) {
+    for (const fragment of fragments) {
       let start = 0;
-      while (this.#partialBlockBytes + piece.length - start >= blockBytes) {
+      while (this.#partialBlockBytes + fragment.length - start >= blockBytes) {
         const end = start + blockBytes - this.#partialBlockBytes;
-        blocks.push([...this.#partialBlock.splice(0), piece.subarray(start, end)]);
+        blocks.push([...this.#partialBlock.splice(0), fragment.subarray(start, end)]);
         this.#partialBlockBytes = 0;
         start = end;
       }
       // Copy, because the caller reuses its buffer once this resolves.
-      if (start < piece.length) this.#partialBlock.push(Buffer.from(piece.subarray(start)));
-      this.#partialBlockBytes += piece.length - start;
-      this.#length += piece.length;
+      if (start < fragment.length) this.#partialBlock.push(Buffer.from(fragment.subarray(start)));
+      this.#partialBlockBytes += fragment.length - start;
+      this.#length += fragment.length;
     }
     while (blocks.length > 0) await this.#writeBlocks(blocks.splice(0, blocksMax));
   }

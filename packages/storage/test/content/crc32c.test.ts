@@ -15,11 +15,11 @@ describe("CRC-32C", () => {
     expect(crc32c(bytes)).toBe(value);
   });
 
-  test("gives the same result in pieces, and reads only a view's own bytes", async () => {
+  test("gives the same result in fragments, and reads only a view's own bytes", async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), fc.nat(500), fc.nat(20), (bytes, cut, margin) => {
-        const inPieces = crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)));
-        expect(inPieces).toBe(crc32c(bytes));
+        const inFragments = crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)));
+        expect(inFragments).toBe(crc32c(bytes));
         const within = new Uint8Array(bytes.length + 2 * margin).fill(7);
         within.set(bytes, margin);
         expect(crc32c(within.subarray(margin, margin + bytes.length))).toBe(crc32c(bytes));

@@ -50,7 +50,7 @@ describe("the writes of a new file", () => {
   };
   const end = `cached copy ${2 * mebi}+10`;
 
-  test("aligned pieces are written directly in one call without a copy, except for the tail", async () => {
+  test("aligned fragments are written directly in one call without a copy, except for the tail", async () => {
     expect(await writesOf(content)).toEqual([`direct 0+${2 * mebi}`, end]);
   });
 

@@ -106,7 +106,7 @@ export class FaultyFileSystem implements FileSystem {
   #file(file: OpenFile, path: string): OpenFile {
     this.descriptors += 1;
     return {
-      write: (pieces, position) => this.#step("write", path, () => file.write(pieces, position)),
+      write: (fragments, position) => this.#step("write", path, () => file.write(fragments, position)),
       read: (target, position) => this.#step("read", path, () => file.read(target, position)),
       sync: () => this.#step("sync", path, () => file.sync()),
       close: () => this.#close(path, file),

@@ -123,10 +123,10 @@ test("a client can read a parity shard from its holder, and from no other node",
       const request = { owner: { bucket: bucketId, path: "a" }, upload, index: 0, offset: 0, length: 0, shard };
       const answers = cluster.dataNodes.map(async ({ running }) => {
         const channel = connectTo(cluster, process, running.address);
-        const pieces = [];
+        const fragments = [];
         for await (const { data } of channel.serverStream(ChunkServiceService.readChunk, request, {}))
-          pieces.push(data);
-        return Buffer.concat(pieces).equals(parity) ? "parity" : "other bytes";
+          fragments.push(data);
+        return Buffer.concat(fragments).equals(parity) ? "parity" : "other bytes";
       });
       const outcomes = await Promise.all(answers.map((answer) => answer.catch(({ code }) => code)));
       expect(outcomes.toSorted()).toEqual(["not_found", "not_found", "parity"]);

@@ -29,13 +29,13 @@ export class CachedSpanRead {
   readonly #key: string;
   /** The span, widened to whole blocks. */
   readonly #alignedSpan: ChunkSpan;
-  readonly #readyPieces: Uint8Array[] = [];
+  readonly #readyFragments: Uint8Array[] = [];
   #position: number;
   #remainderRead: SpanRead | undefined;
   #isCancelled = false;
 
   constructor(context: TransferContext, cache: ChunkCache, options: SpanReadOptions) {
-    const { owner, piece: chunk, span } = options;
+    const { owner, chunkRef: chunk, span } = options;
     this.#context = context;
     this.#cache = cache;
     this.#options = options;
@@ -79,15 +79,15 @@ export class CachedSpanRead {
     const { offset, end } = this.#options.span;
     const bytesInSpan = bytes.subarray(Math.max(0, offset - this.#position), Math.max(0, end - this.#position));
     this.#position += bytes.length;
-    if (bytesInSpan.length > 0) this.#readyPieces.push(bytesInSpan);
+    if (bytesInSpan.length > 0) this.#readyFragments.push(bytesInSpan);
   }
 
   take(): Uint8Array | undefined {
-    return this.#readyPieces.shift();
+    return this.#readyFragments.shift();
   }
 
   get done(): boolean {
-    return this.#readyPieces.length === 0 && (this.#remainderRead?.done ?? this.#position === this.#alignedSpan.end);
+    return this.#readyFragments.length === 0 && (this.#remainderRead?.done ?? this.#position === this.#alignedSpan.end);
   }
 
   get error(): QuorumError | undefined {

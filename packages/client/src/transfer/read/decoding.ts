@@ -44,7 +44,7 @@ interface IncomingShard {
   readonly number: number;
   readonly peer: BulkPeer;
   readonly stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
-  readonly pieces: Uint8Array[];
+  readonly fragments: Uint8Array[];
   missingBytes: number;
 }
 
@@ -54,7 +54,7 @@ export class DecodingRead {
   /** Empty once the read has ended, was cancelled, or has started over. */
   #shards: readonly IncomingShard[] = [];
   #cancelTimer: CancelTimer = noop;
-  #verifiedPieces: Uint8Array[] | undefined;
+  #verifiedFragments: Uint8Array[] | undefined;
   #fallback: SpanRead | undefined;
 
   constructor(context: TransferContext, options: DecodingReadOptions) {
@@ -68,11 +68,11 @@ export class DecodingRead {
   }
 
   take(): Uint8Array | undefined {
-    return this.#fallback?.take() ?? this.#verifiedPieces?.shift();
+    return this.#fallback?.take() ?? this.#verifiedFragments?.shift();
   }
 
   get done(): boolean {
-    return this.#fallback?.done ?? this.#verifiedPieces?.length === 0;
+    return this.#fallback?.done ?? this.#verifiedFragments?.length === 0;
   }
 
   get error(): QuorumError | undefined {
@@ -88,13 +88,13 @@ export class DecodingRead {
   }
 
   #open({ number, peer }: ShardSources[number]): IncomingShard {
-    const { owner, piece, route } = this.#options;
+    const { owner, chunkRef, route } = this.#options;
     const id = { ...route.scheme, number };
     const stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
-    const shard: IncomingShard = { number, peer, stream, pieces: [], missingBytes: sizeOfShard(id, piece.bytes) };
+    const shard: IncomingShard = { number, peer, stream, fragments: [], missingBytes: sizeOfShard(id, chunkRef.bytes) };
     stream.onMessage(({ data }) => {
       if (!this.#shards.includes(shard)) return;
-      shard.pieces.push(data);
+      shard.fragments.push(data);
       shard.missingBytes -= data.length;
       if (shard.missingBytes < 0) this.#fallBack("a shard is too long");
       else if (this.#shards.every(({ missingBytes }) => missingBytes === 0)) this.#decode();
@@ -107,8 +107,8 @@ export class DecodingRead {
     // A length of 0 reads to the end of the shard.
     stream.write({
       owner: { bucket: owner.bucket, path: owner.path },
-      upload: piece.upload,
-      index: piece.index,
+      upload: chunkRef.upload,
+      index: chunkRef.index,
       shard: id,
       offset: 0,
       length: 0,
@@ -127,8 +127,11 @@ export class DecodingRead {
   }
 
   #decode(): void {
-    const { piece, route, onChange } = this.#options;
-    const blocks = this.#shards.map(({ number, pieces }) => ({ number, blocks: pieces.flatMap(splitIntoBlocks) }));
+    const { chunkRef, route, onChange } = this.#options;
+    const blocks = this.#shards.map(({ number, fragments }) => ({
+      number,
+      blocks: fragments.flatMap(splitIntoBlocks),
+    }));
     for (let index = 0; index < (blocks[0]?.blocks.length ?? 0); index += 1) {
       const row = blocks.map((shard) => [shard.number, shard.blocks[index] ?? new Uint8Array()] as const);
       // Each parity shard is overwritten with the data shard that it stands in for.
@@ -137,21 +140,21 @@ export class DecodingRead {
     }
     const decoded: Uint8Array[] = [];
     let [size, checksum] = [0, 0];
-    for (const padded of this.#shards.flatMap(({ pieces }) => pieces)) {
-      const bytes = padded.subarray(0, piece.bytes - size);
+    for (const padded of this.#shards.flatMap(({ fragments }) => fragments)) {
+      const bytes = padded.subarray(0, chunkRef.bytes - size);
       if (bytes.length > 0) decoded.push(bytes);
       size += bytes.length;
       checksum = crc32c(bytes, checksum);
     }
-    if (checksum !== piece.checksum) return this.#fallBack("the decoded chunk does not match its checksum");
+    if (checksum !== chunkRef.checksum) return this.#fallBack("the decoded chunk does not match its checksum");
     this.cancel();
-    this.#verifiedPieces = decoded;
+    this.#verifiedFragments = decoded;
     onChange();
   }
 
   #fallBack(reason: string): void {
-    const { name, piece } = this.#options;
-    this.#context.log.debug("chunk.decode-failed", { file: name, chunk: piece.index, error: reason });
+    const { name, chunkRef } = this.#options;
+    this.#context.log.debug("chunk.decode-failed", { file: name, chunk: chunkRef.index, error: reason });
     this.cancel();
     this.#fallback = new SpanRead(this.#context, this.#options);
     this.#fallback.start();

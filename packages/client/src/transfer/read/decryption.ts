@@ -107,13 +107,13 @@ export function decryptingReader(file: FileInfo, { dataKey }: FileKey, readStore
     const end = last.offset + last.length;
     const decryption = new RangeDecryption(object, { offset: start, length: end - start });
     const stored = await readStored(decryption.stored, signal);
-    for (const piece of decryption.push(stored)) {
-      bytes.set(piece.subarray(0, offset + length - start), start - offset);
-      if (start + piece.length < end) {
-        start += piece.length;
-        free(piece);
+    for (const fragment of decryption.push(stored)) {
+      bytes.set(fragment.subarray(0, offset + length - start), start - offset);
+      if (start + fragment.length < end) {
+        start += fragment.length;
+        free(fragment);
       } else {
-        kept.push({ offset: start, bytes: piece });
+        kept.push({ offset: start, bytes: fragment });
         start = end;
       }
     }
@@ -142,12 +142,12 @@ export function decryptedResult(
   const { acknowledged, replicas, durability } = stored;
   // Small content has arrived in one piece, and can be read more than once.
   const content = stored.content && Buffer.concat([...decryption.push(stored.content)]);
-  const decrypt = (piece: Uint8Array) => (content ? [content] : decryption.push(piece));
+  const decrypt = (fragment: Uint8Array) => (content ? [content] : decryption.push(fragment));
   const openBody = () =>
     stored.body.pipeThrough(
       new TransformStream<Uint8Array, Uint8Array>({
-        transform(piece, controller) {
-          for (const plaintext of decrypt(piece)) controller.enqueue(plaintext);
+        transform(fragment, controller) {
+          for (const plaintext of decrypt(fragment)) controller.enqueue(plaintext);
         },
       }),
     );
@@ -155,7 +155,7 @@ export function decryptedResult(
     ...shown,
     content,
     writeTo: (sink, options) =>
-      stored.writeTo((piece) => (content ? sink(content) : lendOnce(decryption.push(piece), sink)), options),
+      stored.writeTo((fragment) => (content ? sink(content) : lendOnce(decryption.push(fragment), sink)), options),
     acknowledged,
     replicas,
     durability,

@@ -52,7 +52,7 @@ export interface DownloadOptions extends ChunkedFile, TransferScope {
 
 interface ChunkRemainder {
   /** Describes the whole chunk; `offset` and `end` are positions in it. */
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   offset: number;
   readonly end: number;
 }
@@ -68,8 +68,8 @@ export class Download {
   #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
   readonly #spans: (SpanRead | CachedSpanRead | DecodingRead)[] = [];
-  /** A piece that is delivered in blocks. All of it stays reserved until the last one, since all of it is in memory. */
-  #split: { readonly piece: Uint8Array; readonly offset: number } | undefined;
+  /** A fragment that is delivered in blocks. All of it is in memory, and so stays reserved, until the last one. */
+  #split: { readonly fragment: Uint8Array; readonly offset: number } | undefined;
   #hasDelivered = false;
   #wake: () => void = noop;
   readonly #notify = (): void => {
@@ -112,7 +112,7 @@ export class Download {
   take(): Uint8Array | undefined {
     this.#options.lifetime.check();
     this.#share.onRead();
-    if (this.#split) return this.#deliver(this.#split.piece);
+    if (this.#split) return this.#deliver(this.#split.fragment);
     while (this.#spans[0]?.done) this.#spans.shift();
     if (!this.#share.needsTurn) this.#prefetch();
     const [span] = this.#spans;
@@ -154,10 +154,10 @@ export class Download {
     }
   }
 
-  #deliver(piece: Uint8Array): Uint8Array {
-    const isSplit = this.#split !== undefined || (piece.length > blockBytes && this.#context.readAhead.isCrowded);
-    const bytes = isSplit ? this.#splitBlock(piece) : piece;
-    if (!this.#split) this.#share.free(piece.length);
+  #deliver(fragment: Uint8Array): Uint8Array {
+    const isSplit = this.#split !== undefined || (fragment.length > blockBytes && this.#context.readAhead.isCrowded);
+    const bytes = isSplit ? this.#splitBlock(fragment) : fragment;
+    if (!this.#split) this.#share.free(fragment.length);
     this.#position += bytes.length;
     this.#share.onDelivered(bytes.length);
     this.#hasDelivered = true;
@@ -165,14 +165,14 @@ export class Download {
     return bytes;
   }
 
-  /** Copies the next block, since a view would keep the whole piece in memory for as long as the reader takes. */
-  #splitBlock(piece: Uint8Array): Uint8Array {
+  /** Copies the next block, since a view would keep the whole fragment in memory for as long as the reader takes. */
+  #splitBlock(fragment: Uint8Array): Uint8Array {
     const start = this.#split?.offset ?? 0;
-    const end = Math.min(piece.length, start + blockBytes);
+    const end = Math.min(fragment.length, start + blockBytes);
     const block = plainBuffers.take(end - start);
-    block.set(piece.subarray(start, end));
-    this.#split = end < piece.length ? { piece, offset: end } : undefined;
-    if (!this.#split) plainBuffers.giveBack(piece);
+    block.set(fragment.subarray(start, end));
+    this.#split = end < fragment.length ? { fragment, offset: end } : undefined;
+    if (!this.#split) plainBuffers.giveBack(fragment);
     return block;
   }
 
@@ -192,7 +192,7 @@ export class Download {
       const end = grantedEnd === wantedEnd ? grantedEnd : grantedEnd - (grantedEnd % blockBytes);
       this.#share.free(grantedEnd - end);
       this.#startRead(
-        remainder.piece,
+        remainder.chunkRef,
         { offset: remainder.offset, end },
         route,
         end === remainder.end ? sources : undefined,
@@ -204,18 +204,18 @@ export class Download {
   }
 
   /** The holder of the shard at `offset`, and where that shard ends; undefined if the chunk is probably in N copies. */
-  #routeOf({ piece, offset }: ChunkRemainder): ShardRoute | undefined {
+  #routeOf({ chunkRef, offset }: ChunkRemainder): ShardRoute | undefined {
     const { clock, view } = this.#context;
     const { owner, modifiedAtMs } = this.#options;
     if (modifiedAtMs === undefined) return undefined;
     // The coordinator's clock may be ahead of ours.
     const ageMs = Math.max(0, clock.wallMs() - modifiedAtMs);
-    return view().shardRoute({ bucket: owner.bucket, ageMs }, piece, offset);
+    return view().shardRoute({ bucket: owner.bucket, ageMs }, chunkRef, offset);
   }
 
   /** Decoding needs the whole chunk, so it does not suit a part of one, or a cache that may hold a part. */
-  #sourcesToDecode({ piece, offset, end }: ChunkRemainder, route: ShardRoute): ShardSources | undefined {
-    const isWhole = offset === 0 && end === piece.bytes && !this.#context.chunkCache;
+  #sourcesToDecode({ chunkRef, offset, end }: ChunkRemainder, route: ShardRoute): ShardSources | undefined {
+    const isWhole = offset === 0 && end === chunkRef.bytes && !this.#context.chunkCache;
     return isWhole ? sourcesToDecode(this.#context, route) : undefined;
   }
 
@@ -223,16 +223,16 @@ export class Download {
     const next = this.#chunks.next();
     if (next.done === true) return undefined;
     const { range } = this.#options;
-    const piece = next.value;
+    const chunkRef = next.value;
     return {
-      piece,
-      offset: Math.max(0, this.#position - piece.fileOffset),
-      end: Math.min(piece.bytes, range.offset + range.length - piece.fileOffset),
+      chunkRef,
+      offset: Math.max(0, this.#position - chunkRef.fileOffset),
+      end: Math.min(chunkRef.bytes, range.offset + range.length - chunkRef.fileOffset),
     };
   }
 
   #startRead(
-    piece: ChunkPiece,
+    chunkRef: ChunkPiece,
     span: ChunkSpan,
     route: ShardRoute | undefined,
     sources: ShardSources | undefined,
@@ -243,7 +243,7 @@ export class Download {
     const options = {
       name,
       owner,
-      piece,
+      chunkRef,
       span,
       route,
       timeoutMs,
@@ -273,23 +273,23 @@ export class Download {
   #discard(): void {
     for (const span of this.#spans.splice(0)) {
       span.cancel();
-      for (let piece = span.take(); piece; piece = span.take()) plainBuffers.giveBack(piece);
+      for (let fragment = span.take(); fragment; fragment = span.take()) plainBuffers.giveBack(fragment);
     }
-    if (this.#split) plainBuffers.giveBack(this.#split.piece);
+    if (this.#split) plainBuffers.giveBack(this.#split.fragment);
     this.#split = undefined;
     this.#share.free();
   }
 }
 
-/** Lends the bytes of a range to `sink`, piece by piece. */
+/** Lends the bytes of a range to `sink`, fragment by fragment. */
 export function readChunks(context: TransferContext, options: DownloadOptions, sink: ByteSink): Promise<void> {
   return options.lifetime.withChild(async (lifetime) => {
     context.openReads.add({ extents: options.extents, lifetime });
     const download = new Download(context, { ...options, lifetime });
     while (!download.isDone) {
-      const piece = download.take();
-      await (piece ? sink(piece) : download.changed());
-      if (piece) plainBuffers.giveBack(piece);
+      const fragment = download.take();
+      await (fragment ? sink(fragment) : download.changed());
+      if (fragment) plainBuffers.giveBack(fragment);
     }
   });
 }
@@ -297,9 +297,9 @@ export function readChunks(context: TransferContext, options: DownloadOptions, s
 /** A sink that copies into `target`. */
 export function fillerOf(target: Uint8Array): ByteSink {
   let filled = 0;
-  return (piece) => {
-    target.set(piece, filled);
-    filled += piece.length;
+  return (fragment) => {
+    target.set(fragment, filled);
+    filled += fragment.length;
   };
 }
 

@@ -53,7 +53,7 @@ export async function getFile(context: TransferContext, name: string, call: GetC
     const decryption = decrypts ? await decryptionOf(found, { offset, length }, call) : undefined;
     const content = Buffer.allocUnsafeSlow(length);
     const fill = fillerOf(content);
-    const sink: ByteSink = decryption ? (piece) => lendOnce(decryption.push(piece), fill) : fill;
+    const sink: ByteSink = decryption ? (fragment) => lendOnce(decryption.push(fragment), fill) : fill;
     const stored = decryption && storedRead(decryption, { offset, length }, call);
     const read = new FileRead(context, found, { call: { ...call, ...stored }, verb: "get" });
     try {
@@ -142,7 +142,7 @@ function inlineResult(context: TransferContext, found: FoundFile & { kind: "inli
   });
 }
 
-/** Hands out the bytes of a range, and does all that goes with each piece: progress, lease, hash and trace. */
+/** Hands out the bytes of a range, and does all that goes with each fragment: progress, lease, hash and trace. */
 class FileRead {
   readonly #context: TransferContext;
   readonly #found: FoundFile;
@@ -159,7 +159,7 @@ class FileRead {
   #download: Download | undefined;
   #lease: LeaseRenewal | undefined;
   #hash: StreamingHash | undefined;
-  /** Set while the hash is too far behind to take another piece. */
+  /** Set while the hash is too far behind to take another fragment. */
   #hashing: Promise<void> | undefined;
   #isInSink = false;
   /** Whether the read has failed because its version is gone. */
@@ -199,7 +199,7 @@ class FileRead {
     }
   }
 
-  /** Lends each piece to `sink`, and reuses its memory afterwards. @throws also what `sink` throws */
+  /** Lends each fragment to `sink`, and reuses its memory afterwards. @throws also what `sink` throws */
   async writeTo(sink: ByteSink, { checksHash }: { readonly checksHash: boolean }): Promise<void> {
     if (checksHash) this.#startHash();
     try {
@@ -212,26 +212,26 @@ class FileRead {
     }
   }
 
-  /** A piece goes from the DataNode's socket to an idle sink in one call. */
+  /** A fragment goes from the DataNode's socket to an idle sink in one call. */
   #pushAll(sink: ByteSink): Promise<void> {
     return new Promise((resolve, reject) => {
       // The caller gets back whatever its sink throws, even if that is no Error.
       const fail: (thrown: unknown) => void = reject;
-      const onTaken = (piece: Uint8Array): void => {
+      const onTaken = (fragment: Uint8Array): void => {
         this.#isInSink = false;
-        if (this.#download) plainBuffers.giveBack(piece);
+        if (this.#download) plainBuffers.giveBack(fragment);
       };
       const push = (taken?: Uint8Array): void => {
         try {
           if (taken) onTaken(taken);
           while (this.#remainingBytes > 0) {
             if (this.#hashing) return void this.#hashing.then(() => push());
-            const piece = this.#take();
-            if (!piece) return this.#download?.whenChanged(() => callerScope.runInAsyncScope(push));
+            const fragment = this.#take();
+            if (!fragment) return this.#download?.whenChanged(() => callerScope.runInAsyncScope(push));
             this.#isInSink = true;
-            const waiting = sink(piece);
-            if (waiting) return void Promise.resolve(waiting).then(() => push(piece), fail);
-            onTaken(piece);
+            const waiting = sink(fragment);
+            if (waiting) return void Promise.resolve(waiting).then(() => push(fragment), fail);
+            onTaken(fragment);
           }
           resolve();
         } catch (thrown) {
@@ -247,12 +247,12 @@ class FileRead {
   /** Fetches only as fast as it is read. */
   stream(): ReadableStream<Uint8Array> {
     this.#startHash();
-    const pull = async (controller: { enqueue(piece: Uint8Array): void; close(): void }): Promise<void> => {
+    const pull = async (controller: { enqueue(fragment: Uint8Array): void; close(): void }): Promise<void> => {
       try {
         while (this.#remainingBytes > 0) {
           if (this.#hashing) await this.#hashing;
-          const piece = this.#take();
-          if (piece) return controller.enqueue(piece);
+          const fragment = this.#take();
+          if (fragment) return controller.enqueue(fragment);
           await this.#download?.changed();
         }
         await this.#finish();
@@ -275,13 +275,13 @@ class FileRead {
     this.#lifetime.check();
     this.#lease?.onRead();
     const { offset, length } = this.range;
-    const piece =
+    const fragment =
       this.#found.kind === "inline" ? this.#found.bytes.subarray(offset, offset + length) : this.#download?.take();
-    if (!piece) return undefined;
-    this.#remainingBytes -= piece.length;
-    this.#hashing = this.#hash?.update(piece)?.then(() => void (this.#hashing = undefined));
-    this.#progress.add(piece.length);
-    return piece;
+    if (!fragment) return undefined;
+    this.#remainingBytes -= fragment.length;
+    this.#hashing = this.#hash?.update(fragment)?.then(() => void (this.#hashing = undefined));
+    this.#progress.add(fragment.length);
+    return fragment;
   }
 
   async #finish(): Promise<void> {

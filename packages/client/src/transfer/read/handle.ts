@@ -63,7 +63,7 @@ interface Run {
   readonly lifetime: Lifetime;
   position: number;
   download?: Download;
-  /** The unread remainder of the download's last piece. */
+  /** The unread remainder of the download's last fragment. */
   rest?: Uint8Array | undefined;
 }
 
@@ -112,24 +112,24 @@ class ChunkReader {
     let bytes: Uint8Array | undefined;
     for (let filled = 0; filled < length;) {
       const missing = length - filled;
-      const piece = run.rest ?? (await this.#nextPiece(run, missing));
-      const taken = piece.subarray(0, missing);
+      const fragment = run.rest ?? (await this.#nextFragment(run, missing));
+      const taken = fragment.subarray(0, missing);
       run.position += taken.length;
-      // Large sequential reads usually match the pieces that arrive, which saves a copy.
-      if (!run.rest && filled === 0 && piece.length === length) return piece;
+      // Large sequential reads usually match the fragments that arrive, which saves a copy.
+      if (!run.rest && filled === 0 && fragment.length === length) return fragment;
       (bytes ??= plainBuffers.take(length)).set(taken, filled);
       filled += taken.length;
-      run.rest = piece.length > missing ? piece.subarray(missing) : undefined;
-      if (!run.rest) plainBuffers.giveBack(piece);
+      run.rest = fragment.length > missing ? fragment.subarray(missing) : undefined;
+      if (!run.rest) plainBuffers.giveBack(fragment);
     }
     return bytes ?? Buffer.alloc(0);
   }
 
   /** Starts another download when the last one has ended. */
-  async #nextPiece(run: Run, missingBytes: number): Promise<Uint8Array> {
+  async #nextFragment(run: Run, missingBytes: number): Promise<Uint8Array> {
     for (;;) {
-      const piece = run.download?.take();
-      if (piece) return piece;
+      const fragment = run.download?.take();
+      if (fragment) return fragment;
       if (run.download && !run.download.isDone) {
         await run.download.changed();
         continue;

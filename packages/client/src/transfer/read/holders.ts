@@ -18,14 +18,14 @@ const hedgesPerRead = 0.1;
 const initialHedges = 2;
 
 interface WantedChunk {
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   readonly route: ShardRoute | undefined;
 }
 
 /** The best node that is not among `tried`, if any is left. */
 export function pickHolder(context: TransferContext, chunk: WantedChunk, tried: readonly number[]): Target | undefined {
-  const { piece, route } = chunk;
-  const { replicas, others } = context.view().chunkReaders(piece.upload, piece.index);
+  const { chunkRef, route } = chunk;
+  const { replicas, others } = context.view().chunkReaders(chunkRef.upload, chunkRef.index);
   // `replicas` has two groups: the current replicas, and the nodes taking over from them. `others` is the rest of the
   // cluster. A stage is a list of groups that are ranked together; the next stage is used only when it is exhausted.
   const stages = route ? [[route.direct, ...route.assembling, ...replicas]] : replicas.map((nodes) => [nodes]);

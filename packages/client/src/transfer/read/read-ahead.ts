@@ -3,8 +3,8 @@
  * taken back from downloads whose readers are away; they fetch those bytes again later. A download with nothing in
  * flight always gets a little.
  *
- * A delivered piece cannot be taken back. So once readers hold too much, the client is *crowded*, and delivers only
- * small pieces.
+ * A delivered fragment cannot be taken back. So once readers hold too much, the client is *crowded*, and delivers only
+ * small fragments.
  *
  * While memory is short, downloads also take turns to request more. A thousand requests at once would all be late, be
  * hedged, and delay the client's votes until they time out.
@@ -31,11 +31,11 @@ export class ReadShare {
   /** Makes the download discard and free all that it has not delivered. */
   readonly drop: () => void;
   #reservedBytes = 0;
-  /** The size of the piece that the reader has. */
+  /** The size of the fragment that the reader has. */
   #heldBytes = 0;
   /** The limit of `#reservedBytes` while memory is short: about what the reader consumes in half of `awayMs`. */
   #windowBytes: number;
-  /** Undefined while the reader waits for a piece. */
+  /** Undefined while the reader waits for a fragment. */
   #awaySinceMs: number | undefined;
 
   constructor(budget: ReadAhead, drop: () => void) {
@@ -84,7 +84,7 @@ export class ReadShare {
     this.#budget.away.set(this, this.#awaySinceMs);
   }
 
-  /** The reader is done with its piece. */
+  /** The reader is done with its fragment. */
   onRead(): void {
     if (this.#awaySinceMs === undefined) return;
     const decay = Math.exp((this.#awaySinceMs - this.#budget.clock.nowMs()) / awayMs);

@@ -24,7 +24,7 @@ export interface SpanReadOptions {
   readonly name: string;
   readonly owner: ChunkOwner;
   /** Describes the whole chunk; `span` is the part of it to read. */
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   readonly span: ChunkSpan;
   /**
    * For a chunk stored as shards: which nodes hold the span (`direct`), and which would have to rebuild it
@@ -41,7 +41,7 @@ export class SpanRead {
   readonly #context: TransferContext;
   readonly #options: SpanReadOptions;
   /** Verified bytes that have not been delivered yet. */
-  readonly #readyPieces: Uint8Array[] = [];
+  readonly #readyFragments: Uint8Array[] = [];
   #position: number;
   readonly #streams = new Set<ChunkStream>();
   /** Replicas that were asked in this round. */
@@ -56,8 +56,8 @@ export class SpanRead {
   error: QuorumError | undefined;
 
   constructor(context: TransferContext, options: SpanReadOptions) {
-    const { piece, span } = options;
-    assert(span.offset < span.end && span.end <= piece.bytes, "a span lies outside of its chunk");
+    const { chunkRef, span } = options;
+    assert(span.offset < span.end && span.end <= chunkRef.bytes, "a span lies outside of its chunk");
     this.#context = context;
     this.#options = options;
     this.#position = span.offset;
@@ -72,12 +72,12 @@ export class SpanRead {
 
   /** The next verified bytes; undefined if there are none now. */
   take(): Uint8Array | undefined {
-    return this.#readyPieces.shift();
+    return this.#readyFragments.shift();
   }
 
   /** Whether all bytes have been taken. */
   get done(): boolean {
-    return this.#hasEnded && this.error === undefined && this.#readyPieces.length === 0;
+    return this.#hasEnded && this.error === undefined && this.#readyFragments.length === 0;
   }
 
   /** Asks the best replica that was not asked in this round, or begins another round after a pause. */
@@ -93,20 +93,20 @@ export class SpanRead {
 
   /** The nodes that are not expected to have any part of the chunk. */
   get #nonHolders(): readonly number[] {
-    const { piece, route } = this.#options;
+    const { chunkRef, route } = this.#options;
     const holders = route ? [route.direct, ...route.assembling].flat() : [];
-    const { others } = this.#context.view().chunkReaders(piece.upload, piece.index);
+    const { others } = this.#context.view().chunkReaders(chunkRef.upload, chunkRef.index);
     return others.filter((node) => !holders.includes(node));
   }
 
   #open({ bulk: peer }: Target): void {
     const { clock } = this.#context;
-    const { owner, piece, span } = this.#options;
+    const { owner, chunkRef, span } = this.#options;
     this.#tried.push(peer.id);
     const stream: ChunkStream = new ChunkStream({
       peer,
       owner,
-      piece,
+      chunkRef,
       span: { offset: this.#position, end: span.end },
       clock,
       onBytes: (bytes) => this.#onBytes(stream, bytes),
@@ -130,7 +130,7 @@ export class SpanRead {
     stream.peer.recordSuccess();
     this.#lastProgressAtMs = nowMs;
     this.#position += bytes.length;
-    this.#readyPieces.push(bytes);
+    this.#readyFragments.push(bytes);
     this.#options.onChange();
   }
 
@@ -142,11 +142,11 @@ export class SpanRead {
 
   #onFailure({ peer }: ChunkStream, error: QuorumError): void {
     const { clock, log } = this.#context;
-    const { name, piece } = this.#options;
+    const { name, chunkRef } = this.#options;
     if (!this.#nonHolders.includes(peer.id)) this.#failures.set(peer.id, error);
     log.debug("chunk.read-failed", {
       file: name,
-      chunk: piece.index,
+      chunk: chunkRef.index,
       node: peer.id,
       code: error.code,
       error: error.message,
@@ -165,8 +165,11 @@ export class SpanRead {
   /** After a round: the error to end with, if some holders are gone and the others have said that they cannot help. */
   #outageError(): QuorumError | undefined {
     const { dataNodes, view } = this.#context;
-    const { name, piece, route } = this.#options;
-    const holders = [...view().chunkReaders(piece.upload, piece.index).replicas.flat(), ...(route?.holders ?? [])];
+    const { name, chunkRef, route } = this.#options;
+    const holders = [
+      ...view().chunkReaders(chunkRef.upload, chunkRef.index).replicas.flat(),
+      ...(route?.holders ?? []),
+    ];
     const gone = holders.filter((node) => this.#isGone(node));
     const lacksShards = route && route.holders.filter((node) => !gone.includes(node)).length < route.scheme.data;
     const cannotHelp = (node: number): boolean => {
@@ -178,7 +181,7 @@ export class SpanRead {
     };
     if (gone.length === 0 || !holders.every((node) => gone.includes(node) || cannotHelp(node))) return undefined;
     const { text, details } = dataNodes.outages.describe(gone);
-    const message = `no DataNode can deliver chunk ${piece.index} of ${name}: ${text}`;
+    const message = `no DataNode can deliver chunk ${chunkRef.index} of ${name}: ${text}`;
     return new QuorumError({ code: "unavailable", message, details });
   }
 
@@ -204,7 +207,7 @@ export class SpanRead {
     if (this.#hasEnded || this.#streams.size === 0) return;
     const { clock } = this.#context;
     const nowMs = clock.nowMs();
-    // On a slow link, one piece can take longer than the timeout.
+    // On a slow link, one fragment can take longer than the timeout.
     for (const stream of this.#streams) if (stream.countPartialProgress()) this.#lastProgressAtMs = nowMs;
     if (this.#remainingMs <= 0) return this.#fail(this.#giveUpError());
     // A machine that is off may not refuse a call.
@@ -289,7 +292,7 @@ export class SpanRead {
   }
 
   #giveUpError(): QuorumError {
-    const { name, piece } = this.#options;
+    const { name, chunkRef } = this.#options;
     const waitedMs = this.#context.clock.nowMs() - this.#lastProgressAtMs;
     const failures = [...this.#failures];
     // A node that has not answered yet may have the chunk, or reach shards that the others could not.
@@ -305,7 +308,7 @@ export class SpanRead {
     const what = isDamaged ? "has an undamaged copy of" : "can deliver";
     const error = new QuorumError({
       code: isDamaged ? "corrupt" : "unavailable",
-      message: `no DataNode ${what} chunk ${piece.index} of ${name}; no progress for ${Math.round(waitedMs)} ms`,
+      message: `no DataNode ${what} chunk ${chunkRef.index} of ${name}; no progress for ${Math.round(waitedMs)} ms`,
       details: { nodes },
     });
     return this.#context.dataNodes.outages.withMachines(error);

@@ -7,8 +7,7 @@ import type { ChunkOwner } from "../context.js";
 export interface ChunkStreamOptions {
   readonly peer: BulkPeer;
   readonly owner: ChunkOwner;
-  /** The chunk to read. Elsewhere in this file, a "piece" is one message of its bytes. */
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   /** The requested byte range of the chunk. */
   readonly span: ChunkSpan;
   readonly clock: Clock;
@@ -24,7 +23,7 @@ export class ChunkStream {
   #stream: Duplex<ReadChunkRequest, ReadChunkResponse>;
   readonly #blockCheck: BlockCheck;
   #position: number;
-  /** How much of the next piece has been counted as progress. */
+  /** How much of the next fragment has been counted as progress. */
   #countedBytes = 0;
   #ended = false;
   /** When bytes last arrived, or the attempt began. */
@@ -34,9 +33,9 @@ export class ChunkStream {
   hasBegun = false;
 
   constructor(options: ChunkStreamOptions) {
-    const { peer, piece, span, clock } = options;
+    const { peer, chunkRef, span, clock } = options;
     this.#options = options;
-    this.#blockCheck = new BlockCheck(piece, span);
+    this.#blockCheck = new BlockCheck(chunkRef, span);
     this.#position = span.offset;
     this.sentAtMs = clock.nowMs();
     this.lastProgressAtMs = this.sentAtMs;
@@ -46,8 +45,8 @@ export class ChunkStream {
 
   /** A DataNode in this process leaves the check to us at first. After damage it is asked again, so that it notices. */
   #ask({ isFirst }: { readonly isFirst: boolean }): Duplex<ReadChunkRequest, ReadChunkResponse> {
-    const { peer, owner, piece, span } = this.#options;
-    const { upload, index } = piece;
+    const { peer, owner, chunkRef, span } = this.#options;
+    const { upload, index } = chunkRef;
     // No deadline here: the reader switches to another replica if no bytes arrive.
     const stream = peer.channel.duplex(ChunkServiceService.readChunk, {});
     const callerVerifies = isFirst && stream.isHandedOver !== undefined;
@@ -81,7 +80,7 @@ export class ChunkStream {
     return this.#options.peer;
   }
 
-  /** Whether another block of an incomplete piece has arrived since this method last returned true. */
+  /** Whether another block of an incomplete fragment has arrived since this method last returned true. */
   countPartialProgress(): boolean {
     const { partialBytes = 0 } = this.#stream;
     if (partialBytes - this.#countedBytes < blockBytes) return false;

@@ -91,7 +91,7 @@ export class AppendBase {
     const hash = await SavedSha256.start();
     const chunks = await locateChunks(this.#context, this.current, this.#scope);
     const range = { offset: 0, length: file.size };
-    await readChunks(this.#context, { ...this.#scope, ...chunks, range }, (piece) => hash.update(piece));
+    await readChunks(this.#context, { ...this.#scope, ...chunks, range }, (fragment) => hash.update(fragment));
     // The etag of a file uploaded in several parts is not its SHA-256, so there is nothing to compare with.
     if (!isContentHash(file.etag) || hash.digest().toHex() === file.etag) return hash;
     const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;

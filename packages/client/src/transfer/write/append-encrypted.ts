@@ -76,7 +76,7 @@ export async function storeEncrypted(
   };
   const decrypt = (stored: Stored, parts: readonly EncryptedRun[], range: FileRange, sink: ByteSink): Promise<void> => {
     const decryption = new RangeDecryption({ name, dataKey, parts }, range);
-    return read(stored, decryption.stored, (piece) => lendOnce(decryption.push(piece), sink));
+    return read(stored, decryption.stored, (fragment) => lendOnce(decryption.push(fragment), sink));
   };
 
   const extents = await base.extents();

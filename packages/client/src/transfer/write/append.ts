@@ -134,7 +134,7 @@ class Append {
     const { lifetime } = this.#scope;
     const staged = new StagedChunk(this.#context.staging, this.#scope);
     try {
-      const hasEnded = await content.writeTo((piece) => staged.append(piece), chunkBytesMax);
+      const hasEnded = await content.writeTo((fragment) => staged.append(fragment), chunkBytesMax);
       if (!hasEnded) return await this.#appendStream(content, staged);
       // The chunk goes on starving, so that it can be spilled if the appends ahead of it need its pages.
       return await lifetime.within(this.#context.largeAppends, async () => {
@@ -254,7 +254,7 @@ class Append {
         extent = copy;
       }
       const hash = base === firstBase ? firstHash : await base.hash();
-      if (base !== firstBase) await readAgain((piece) => hash.update(piece));
+      if (base !== firstBase) await readAgain((fragment) => hash.update(fragment));
       const extents = [...(await this.#baseExtents(upload, base)), extent];
       return this.#commit(upload, base, { extents, size: base.size + size, hash });
     }, firstBase);
@@ -276,9 +276,9 @@ class Append {
     { content, head }: { readonly content: Content; readonly head: StagedChunk | undefined },
   ): Promise<PutResult> {
     const writeTo = async (sink: ByteSink): Promise<void> => {
-      const pass: ByteSink = (piece) => {
-        this.#progress.add(piece.length);
-        return sink(piece);
+      const pass: ByteSink = (fragment) => {
+        this.#progress.add(fragment.length);
+        return sink(fragment);
       };
       if (head) {
         await this.#scope.lifetime.within(this.#context.largeAppends, async () => {

@@ -71,8 +71,8 @@ async function voteOnParts(
     return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair, hasUnusedChunks: true });
   };
   let lostError: QuorumError | undefined;
-  const onLost = (piece: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
-    (lostError = errorForLostChunk(scope.name, { parts, extents, piece, unreachable }));
+  const onLost = (chunkRef: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
+    (lostError = errorForLostChunk(scope.name, { parts, extents, chunkRef, unreachable }));
   try {
     return await attempt(call.mutation, (ownExtents) => repairChunks(context, upload, ownExtents, onLost));
   } catch (thrown) {
@@ -135,13 +135,13 @@ function errorForLostChunk(
   missing: {
     readonly parts: readonly UploadedPart[];
     readonly extents: readonly Extent[];
-    readonly piece: ChunkPiece;
+    readonly chunkRef: ChunkPiece;
     readonly unreachable: readonly NodeFailure[];
   },
 ): QuorumError {
-  const { parts, extents, piece, unreachable } = missing;
+  const { parts, extents, chunkRef, unreachable } = missing;
   const extentIndex = extents.findIndex(({ first, checksums }) => {
-    return piece.index >= first && piece.index < first + checksums.length;
+    return chunkRef.index >= first && chunkRef.index < first + checksums.length;
   });
   const number = parts.filter(({ size }) => size > 0)[extentIndex]?.number;
   const part = number === undefined ? `the list of parts of ${name}` : `part ${number} of ${name}`;

@@ -1,6 +1,6 @@
 /**
- * The caller's content, whatever its type, as bytes that are pushed into a sink. A piece costs a function call, and a
- * promise only if the sink has to wait.
+ * The caller's content, whatever its type, as bytes that are pushed into a sink. A fragment costs a function call, and
+ * a promise only if the sink has to wait.
  */
 import { fileBytesMax, inlineBytesMax, invalidArgument, noop, QuorumError } from "@quorumfs/core";
 import type { ByteSink, ByteSource, FileContent } from "../../model/file.js";
@@ -19,7 +19,7 @@ export class Content {
   hasFailed = false;
   #pushing: Promise<void> | undefined;
   #receivedBytes = 0;
-  /** Pieces for the next sink. The source is paused until that has them. */
+  /** Fragments for the next sink. The source is paused until that has them. */
   #unread: Uint8Array[] = [];
   /** False while the source has to wait for the sink, and after its end. */
   #mayPush = true;
@@ -63,17 +63,17 @@ export class Content {
     this.#lifetime.check();
     if ((this.size ?? 0) > inlineBytesMax) return undefined;
     // Copies, because the source may reuse its memory.
-    const pieces: Uint8Array[] = [];
-    if (await this.writeTo((piece) => void pieces.push(Buffer.from(piece)), inlineBytesMax))
-      return pieces.length === 1 ? pieces[0] : Buffer.concat(pieces);
-    this.#unread = [...pieces, ...this.#unread];
+    const fragments: Uint8Array[] = [];
+    if (await this.writeTo((fragment) => void fragments.push(Buffer.from(fragment)), inlineBytesMax))
+      return fragments.length === 1 ? fragments[0] : Buffer.concat(fragments);
+    this.#unread = [...fragments, ...this.#unread];
     return undefined;
   }
 
   /**
    * Continues where the last call has stopped.
    *
-   * @param bytesMax stops before the piece that would exceed this
+   * @param bytesMax stops before the fragment that would exceed this
    * @returns whether the content has ended
    * @throws QuorumError `invalid_argument` if the length is not as declared; what the source has thrown, as `cause`; or
    * the error that ended the lifetime
@@ -99,7 +99,7 @@ export class Content {
 
   async #run(): Promise<void> {
     try {
-      await this.#source.writeTo((piece) => this.#onPiece(piece));
+      await this.#source.writeTo((fragment) => this.#onFragment(fragment));
     } catch (cause) {
       return this.#fail(this.#unreadable(cause));
     }
@@ -109,12 +109,12 @@ export class Content {
     this.#mayPush = false;
   }
 
-  #onPiece(piece: Uint8Array): Promise<void> | undefined {
+  #onFragment(fragment: Uint8Array): Promise<void> | undefined {
     try {
       this.#lifetime.check();
-      this.#check(piece);
-      if (piece.length === 0) return undefined;
-      const waiting = piece.length > this.#roomBytes ? this.#pause(piece) : this.#pass(piece);
+      this.#check(fragment);
+      if (fragment.length === 0) return undefined;
+      const waiting = fragment.length > this.#roomBytes ? this.#pause(fragment) : this.#pass(fragment);
       if (!waiting) return undefined;
       this.#mayPush = false;
       return waiting.then(
@@ -130,23 +130,23 @@ export class Content {
     }
   }
 
-  #pass(piece: Uint8Array): void | Promise<void> {
-    this.#roomBytes -= piece.length;
-    return this.#sink(piece);
+  #pass(fragment: Uint8Array): void | Promise<void> {
+    this.#roomBytes -= fragment.length;
+    return this.#sink(fragment);
   }
 
-  #pause(piece: Uint8Array): Promise<void> {
-    this.#unread.push(piece);
+  #pause(fragment: Uint8Array): Promise<void> {
+    this.#unread.push(fragment);
     this.#onPause();
     return this.#lifetime.race(new Promise((resolve) => (this.#resume = resolve)));
   }
 
-  #check(piece: unknown): void {
+  #check(fragment: unknown): void {
     if (!this.#mayPush) throw this.#outOfTurn();
-    if (!(piece instanceof Uint8Array)) {
-      throw invalidArgument(`the content of ${this.#name} must consist of Uint8Array, not ${typeof piece}`);
+    if (!(fragment instanceof Uint8Array)) {
+      throw invalidArgument(`the content of ${this.#name} must consist of Uint8Array, not ${typeof fragment}`);
     }
-    this.#receivedBytes += piece.length;
+    this.#receivedBytes += fragment.length;
     this.#checkLimit(this.#receivedBytes);
     if (this.#receivedBytes > (this.size ?? Infinity)) throw this.#sizeMismatch(`${this.#receivedBytes} or more`);
   }

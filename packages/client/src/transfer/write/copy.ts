@@ -104,9 +104,11 @@ export async function copyFile(
   }
 }
 
-function* withIndices(pieces: Iterable<ChunkPiece>): Generator<{ readonly piece: ChunkPiece; readonly index: number }> {
+function* withIndices(
+  chunkRefs: Iterable<ChunkPiece>,
+): Generator<{ readonly chunkRef: ChunkPiece; readonly index: number }> {
   let index = 0;
-  for (const piece of pieces) yield { piece, index: index++ };
+  for (const chunkRef of chunkRefs) yield { chunkRef, index: index++ };
 }
 
 /** The same chunks, renumbered from 0 under one upload. */
@@ -127,7 +129,7 @@ const callTimeoutMsMax = 10_000;
 export interface ChunkCopy {
   readonly source: ChunkedFile;
   /** The chunk of `source` to copy. */
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   /** The new chunk's index within the upload. */
   readonly index: number;
 }
@@ -140,8 +142,8 @@ export async function copyChunk(context: TransferContext, upload: Upload, copy: 
   const { lifetime, progress } = upload.options;
   const holders = await copyOnReplicas(context, upload, copy);
   lifetime.check();
-  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress?.add(copy.piece.bytes);
-  else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.piece));
+  if (hasQuorum(upload.placement(copy.index), (node) => holders.has(node))) progress?.add(copy.chunkRef.bytes);
+  else await upload.send(copy.index, await downloadChunk(context, upload, copy.source, copy.chunkRef));
 }
 
 /**
@@ -163,11 +165,14 @@ export async function sharingChunksOf(
   if (context.view().buckets.find(({ name }) => name === bucket)?.store) return undefined;
   return async (index, { bytes, checksum }) => {
     const offset = read.offset + (index - first) * chunkBytesMax;
-    const [piece] = chunksOf(source.extents, { offset, length: bytes });
-    if (piece?.fileOffset !== offset || piece.bytes !== bytes || piece.checksum !== checksum) return false;
-    const [from, to] = [context.view().chunkPlacement(bucket, piece.upload, piece.index), upload.placement(index)];
+    const [chunkRef] = chunksOf(source.extents, { offset, length: bytes });
+    if (chunkRef?.fileOffset !== offset || chunkRef.bytes !== bytes || chunkRef.checksum !== checksum) return false;
+    const [from, to] = [
+      context.view().chunkPlacement(bucket, chunkRef.upload, chunkRef.index),
+      upload.placement(index),
+    ];
     if (upload.shardPlaces(index, bytes) || !to.nodes.every((node) => from.nodes.includes(node))) return false;
-    const holders = await copyOnReplicas(context, upload, { source, piece, index });
+    const holders = await copyOnReplicas(context, upload, { source, chunkRef, index });
     return hasQuorum(to, (node) => holders.has(node));
   };
 }
@@ -176,14 +181,14 @@ export async function sharingChunksOf(
 async function copyOnReplicas(
   { clock, dataNodes, log }: TransferContext,
   upload: Upload,
-  { source, piece, index }: ChunkCopy,
+  { source, chunkRef, index }: ChunkCopy,
 ): Promise<ReadonlySet<number>> {
   const { owner, upload: id, shortLease, timeoutMs, lifetime } = upload.options;
   const request = {
     owner: source.owner,
-    upload: piece.upload,
-    index: piece.index,
-    target: { owner, upload: id, index, size: piece.bytes, crc32c: piece.checksum, shortLease },
+    upload: chunkRef.upload,
+    index: chunkRef.index,
+    target: { owner, upload: id, index, size: chunkRef.bytes, crc32c: chunkRef.checksum, shortLease },
   };
   const placement = upload.placement(index);
   const holders = new Set<number>();

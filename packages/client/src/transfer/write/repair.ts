@@ -26,7 +26,7 @@ import type { Upload } from "./upload.js";
 const fruitlessRepairsMax = 2;
 
 /** Builds the error for a chunk that no DataNode has. `unreachable` lists the nodes that did not answer. */
-export type LostChunkErrorFactory = (piece: ChunkPiece, unreachable: readonly NodeFailure[]) => QuorumError;
+export type LostChunkErrorFactory = (chunkRef: ChunkPiece, unreachable: readonly NodeFailure[]) => QuorumError;
 
 /**
  * @param extents of this upload
@@ -38,7 +38,7 @@ export async function repairChunks(
   context: TransferContext,
   upload: Upload,
   extents: readonly Extent[],
-  lostError: LostChunkErrorFactory = (piece, unreachable) => lostChunkError(upload, piece, unreachable),
+  lostError: LostChunkErrorFactory = (chunkRef, unreachable) => lostChunkError(upload, chunkRef, unreachable),
 ): Promise<boolean> {
   let hasRepaired = false;
   for (const batch of batchesOf(extents)) if (await repairBatch(context, upload, batch, lostError)) hasRepaired = true;
@@ -75,7 +75,7 @@ export function* batchesOf(extents: readonly Extent[]): Generator<readonly Exten
 interface UnderReplicatedChunk {
   readonly extent: Extent;
   /** The whole chunk's index, size and checksum, without its content. */
-  readonly piece: ChunkPiece;
+  readonly chunkRef: ChunkPiece;
   /** The nodes that answered have neither a copy nor enough shards. */
   readonly isLost: boolean;
 }
@@ -110,7 +110,7 @@ async function repairBatch(
     // Nodes that did not answer may have it, and may be back soon.
     const { unreachable } = inventory;
     if (unreachable.length === 0 || clock.nowMs() - startedAtMs >= timeoutMs)
-      throw lostError(lostChunk.piece, unreachable);
+      throw lostError(lostChunk.chunkRef, unreachable);
     await lifetime.race(new Promise<void>((resolve) => clock.after(backoffMs(round, random), resolve)));
   }
 }
@@ -123,16 +123,16 @@ function findUnderReplicated(
   const underReplicated: UnderReplicatedChunk[] = [];
   const offset = (range.first - extent.first) * extent.chunkBytes;
   const length = Math.min(range.count * extent.chunkBytes, extentBytes(extent) - offset);
-  for (const piece of chunksOf([extent], { offset, length })) {
-    const holders = inventory.holders(piece.index, piece);
-    if (hasQuorum(upload.placement(piece.index), (node) => holders.includes(node))) continue;
-    const shards = inventory.shards(piece.index, piece);
+  for (const chunkRef of chunksOf([extent], { offset, length })) {
+    const holders = inventory.holders(chunkRef.index, chunkRef);
+    if (hasQuorum(upload.placement(chunkRef.index), (node) => holders.includes(node))) continue;
+    const shards = inventory.shards(chunkRef.index, chunkRef);
     const hasAllShards = upload
-      .shardPlaces(piece.index, piece.bytes)
+      .shardPlaces(chunkRef.index, chunkRef.bytes)
       ?.every((location) => includesPiece(shards, location));
     if (hasAllShards && upload.fruitlessRepairs < fruitlessRepairsMax) continue;
     const isDecodable = shardsByScheme(shards).some((group) => group.shards.size >= group.scheme.data);
-    underReplicated.push({ extent, piece, isLost: holders.length === 0 && !isDecodable });
+    underReplicated.push({ extent, chunkRef, isLost: holders.length === 0 && !isDecodable });
   }
   return underReplicated;
 }
@@ -143,8 +143,11 @@ async function replicateChunks(
   underReplicated: readonly UnderReplicatedChunk[],
 ): Promise<void> {
   const { name, owner } = upload.options;
-  for (const { extent, piece } of underReplicated) {
-    upload.sendAgain(piece.index, await downloadChunk(context, upload, { name, owner, extents: [extent] }, piece));
+  for (const { extent, chunkRef } of underReplicated) {
+    upload.sendAgain(
+      chunkRef.index,
+      await downloadChunk(context, upload, { name, owner, extents: [extent] }, chunkRef),
+    );
   }
   // Waits until every chunk is durable on a quorum.
   await upload.settle();
@@ -161,7 +164,7 @@ export async function downloadChunk(
   const buffer = await upload.buffer(bytes);
   try {
     const range = { offset: fileOffset, length: bytes };
-    await readChunks(context, { ...source, range, timeoutMs, lifetime }, (piece) => void buffer.append(piece));
+    await readChunks(context, { ...source, range, timeoutMs, lifetime }, (fragment) => void buffer.append(fragment));
     return buffer;
   } catch (thrown) {
     upload.giveBack(buffer);

@@ -19,7 +19,7 @@ import type { ChunkBuffer } from "./buffers.js";
 /** A temporary file. One call at a time. */
 export interface SpillFile {
   /** After a failure, the file has its earlier content, and the call can be repeated. */
-  append(pieces: readonly Uint8Array[]): Promise<void>;
+  append(fragments: readonly Uint8Array[]): Promise<void>;
   /** Reads and verifies all of it. */
   readInto(target: Uint8Array): Promise<void>;
   close(): void;
@@ -352,15 +352,15 @@ export class StagedChunk implements Spillable {
 
   async #spill(): Promise<void> {
     const size = this.#size;
-    const pieces = this.#pages.map((page) => page.memory.subarray(0, page.size));
-    this.#spillingPages = pieces.length;
+    const fragments = this.#pages.map((page) => page.memory.subarray(0, page.size));
+    this.#spillingPages = fragments.length;
     try {
-      await (this.#file ??= this.#staging.options.newSpillFile()).append(pieces);
+      await (this.#file ??= this.#staging.options.newSpillFile()).append(fragments);
     } finally {
       this.#spillingPages = 0;
     }
     this.#spilledBytes = size;
-    this.#giveBack(pieces.length);
+    this.#giveBack(fragments.length);
   }
 
   /** Like {@link moveTo}, for an empty send buffer. That takes over a reservation without a copy. */

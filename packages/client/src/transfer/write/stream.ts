@@ -30,7 +30,7 @@ export interface ChunkWriteOptions {
 export class ChunkWrite {
   readonly #options: ChunkWriteOptions;
   readonly #stream: Duplex<WriteChunkRequest, WriteChunkResponse>;
-  readonly #pieceBytes: number;
+  readonly #fragmentBytes: number;
   #position = 0;
   #acknowledgedBytes = 0;
   #ended = false;
@@ -58,9 +58,9 @@ export class ChunkWrite {
       if (!this.#ended) this.#end(this.#failureOf(error));
     });
     const { isBulk = false } = this.#stream;
-    this.#pieceBytes = isBulk && peer.isFast ? bulkPieceBytesMax : pieceBytesMax;
+    this.#fragmentBytes = isBulk && peer.isFast ? bulkPieceBytesMax : pieceBytesMax;
     // A chunk that fits in one piece is sent at once, without first asking whether the replica needs it.
-    const isEager = isBulk && bytes.length <= this.#pieceBytes;
+    const isEager = isBulk && bytes.length <= this.#fragmentBytes;
     this.#stream.write({ part: { $case: "header", value: isEager ? { ...header, eager: true } : header } });
     if (isEager) this.#send();
   }
@@ -96,7 +96,7 @@ export class ChunkWrite {
   #send(): void {
     const { bytes } = this.#options;
     for (let canWrite = true; canWrite && this.#position < bytes.length;) {
-      const value = bytes.subarray(this.#position, this.#position + this.#pieceBytes);
+      const value = bytes.subarray(this.#position, this.#position + this.#fragmentBytes);
       this.#position += value.length;
       canWrite = this.#stream.write({ part: { $case: "data", value } });
     }

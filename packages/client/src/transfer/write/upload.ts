@@ -1,6 +1,6 @@
 /**
- * Cuts content into the chunks of one upload. Each piece is staged as it arrives. A complete chunk gets a send buffer,
- * and is hashed and sent while the next one fills; the client's buffer pool limits how many are in flight.
+ * Cuts content into the chunks of one upload. Each fragment is staged as it arrives. A complete chunk gets a send
+ * buffer, and is hashed and sent while the next one fills; the client's buffer pool limits how many are in flight.
  */
 import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError, type ShardPlace } from "@quorumfs/core";
 import { type ChunkPlacement, hasQuorum } from "../../cluster/chunk-placement.js";
@@ -128,15 +128,15 @@ export class Upload {
       }
       checksums.push(await this.send(first + checksums.length, complete(buffer, last), options.isDurable));
     };
-    const sink = (piece: Uint8Array): Promise<void> | undefined => {
-      if (piece.length === 0) return undefined;
+    const sink = (fragment: Uint8Array): Promise<void> | undefined => {
+      if (fragment.length === 0) return undefined;
       const roomBytes = chunkBytesMax - staged.size;
-      const part = piece.length > roomBytes ? piece.subarray(0, roomBytes) : piece;
+      const part = fragment.length > roomBytes ? fragment.subarray(0, roomBytes) : fragment;
       size += part.length;
       if (part.length < roomBytes && size !== options.size) return staged.append(part);
       const waiting = sendChunk(part);
-      if (part === piece) return waiting;
-      const rest = piece.subarray(roomBytes);
+      if (part === fragment) return waiting;
+      const rest = fragment.subarray(roomBytes);
       return waiting ? waiting.then(() => sink(rest)) : sink(rest);
     };
     try {

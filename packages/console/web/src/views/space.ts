@@ -51,8 +51,8 @@ function lineList(lines: readonly SpaceLineView[]): HTMLElement {
 }
 
 function freedByText({ freedBy, untilMs }: SpaceLineView): Child {
-  const pieces = freedBy.split("`").map((text, index) => (index % 2 === 0 ? text : h("code", {}, text)));
-  return ["freed by ", pieces, untilMs !== null && ` until ${formatTime(untilMs)}`];
+  const parts = freedBy.split("`").map((text, index) => (index % 2 === 0 ? text : h("code", {}, text)));
+  return ["freed by ", parts, untilMs !== null && ` until ${formatTime(untilMs)}`];
 }
 
 function bucketTable(buckets: readonly BucketSpaceView[]): Child {

@@ -127,12 +127,12 @@ export class KeyFence {
     const file = bucket && (await current.read({ bucket, path, deadlineMs: clock.nowMs() + readTimeoutMs }, signal));
     if (!file) return [];
     const { content, size } = file.value;
-    const pieces = content.kind === "inline" ? [content.bytes] : [];
+    const fragments = content.kind === "inline" ? [content.bytes] : [];
     for (const { upload, index, bytes, checksum } of chunksOf(file.extents, { offset: 0, length: size })) {
       const chunk = { owner: { bucket: bucket.id, path }, upload, index };
-      pieces.push((await assembler.whole(chunk, { expected: { size: bytes, checksum }, signal })).bytes);
+      fragments.push((await assembler.whole(chunk, { expected: { size: bytes, checksum }, signal })).bytes);
     }
-    return parseKeyRecord(Buffer.concat(pieces).toString()).versions;
+    return parseKeyRecord(Buffer.concat(fragments).toString()).versions;
   }
 }
 

@@ -22,7 +22,7 @@ import {
 } from "@quorumfs/core";
 import { computeShards, crc32c, encodeShards, plainBuffers, withinMemoryLimit } from "@quorumfs/platform";
 import type { ChunkKey } from "../../store/chunks/chunk-key.js";
-import type { ChunkContent, ChunkDigest, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkContent, ChunkDigest, ChunkWrite, StoredFragment } from "../../store/chunks/chunk.js";
 import type { ChunkLocations } from "./chunk-locations.js";
 import type { BuiltPiece } from "./chunk-push.js";
 import { mayHaveShards, shardLocationsOf, targetsOf } from "./chunk-targets.js";
@@ -94,14 +94,14 @@ export class ChunkAssembler {
   async *read(
     chunk: ChunkKey,
     range: Range,
-    { pieceBytes, signal }: { readonly pieceBytes: number; readonly signal: CancelSignal },
-  ): AsyncGenerator<StoredPiece, void, undefined> {
+    { fragmentBytes, signal }: { readonly fragmentBytes: number; readonly signal: CancelSignal },
+  ): AsyncGenerator<StoredFragment, void, undefined> {
     let { offset } = range;
-    const localRead = this.#readStored(chunk, range, pieceBytes);
+    const localRead = this.#readStored(chunk, range, fragmentBytes);
     try {
-      for await (const piece of localRead ?? []) {
-        offset = piece.offset + piece.data.length;
-        yield piece;
+      for await (const fragment of localRead ?? []) {
+        offset = fragment.offset + fragment.data.length;
+        yield fragment;
       }
       if (localRead) return;
     } catch (thrown) {
@@ -112,16 +112,16 @@ export class ChunkAssembler {
     const assemble = () => this.#assemble(chunk, remainingRange, { known: this.#guessPieces(chunk), signal });
     const { offset: start, data, digest } = await this.#assemblies.run(assemble, signal);
     const chunkChecksums = Uint32Array.from(digest.blocks);
-    let unsentPieces = Math.ceil(data.length / pieceBytes);
+    let unsentFragments = Math.ceil(data.length / fragmentBytes);
     const release = (): void => {
-      unsentPieces -= 1;
-      if (unsentPieces === 0) plainBuffers.giveBack(data);
+      unsentFragments -= 1;
+      if (unsentFragments === 0) plainBuffers.giveBack(data);
     };
-    for (let at = 0; at < data.length; at += pieceBytes) {
-      const piece = data.subarray(at, at + pieceBytes);
+    for (let at = 0; at < data.length; at += fragmentBytes) {
+      const fragment = data.subarray(at, at + fragmentBytes);
       const first = (start + at) / blockBytes;
-      const checksums = digest.blocks.slice(first, first + Math.ceil(piece.length / blockBytes));
-      yield { offset: start + at, data: piece, checksums, chunkChecksums, release };
+      const checksums = digest.blocks.slice(first, first + Math.ceil(fragment.length / blockBytes));
+      yield { offset: start + at, data: fragment, checksums, chunkChecksums, release };
     }
   }
 
@@ -183,9 +183,9 @@ export class ChunkAssembler {
   }
 
   /** Undefined unless this node has a copy, or a data shard with all blocks of the range. */
-  #readStored(chunk: ChunkKey, range: Range, pieceBytes: number): AsyncIterable<StoredPiece> | undefined {
+  #readStored(chunk: ChunkKey, range: Range, fragmentBytes: number): AsyncIterable<StoredFragment> | undefined {
     const { chunks, store, isLocal } = this.#options;
-    if (chunks.pieces.readable(chunk)) return chunks.read(chunk, range, pieceBytes);
+    if (chunks.pieces.readable(chunk)) return chunks.read(chunk, range, fragmentBytes);
     for (const { node, shard } of shardLocationsOf(store.view, chunk)) {
       const key = { ...chunk, shard };
       // Each shard is stored with the size and the block checksums of its whole chunk.
@@ -195,8 +195,8 @@ export class ChunkAssembler {
       const span = dataShardSpan(shard.data === 1 ? { ...shard, number: 0 } : shard, whole.size);
       const { start, end } = blocksOf(range, whole.size);
       if (span.offset % blockBytes !== 0 || start < span.offset || end > span.end) continue;
-      const pieces = chunks.read(key, { offset: start - span.offset, length: end - start }, pieceBytes);
-      return asPartOfChunk(pieces, span.offset, whole);
+      const fragments = chunks.read(key, { offset: start - span.offset, length: end - start }, fragmentBytes);
+      return asPartOfChunk(fragments, span.offset, whole);
     }
     return undefined;
   }
@@ -310,9 +310,9 @@ function blocksOf({ offset, length }: Range, size: number): { readonly start: nu
   return { start: offset - (offset % blockBytes), end };
 }
 
-async function* asPartOfChunk(pieces: AsyncIterable<StoredPiece>, offset: number, { blocks }: ChunkDigest) {
+async function* asPartOfChunk(fragments: AsyncIterable<StoredFragment>, offset: number, { blocks }: ChunkDigest) {
   const chunkChecksums = Uint32Array.from(blocks);
-  for await (const piece of pieces) yield { ...piece, offset: offset + piece.offset, chunkChecksums };
+  for await (const fragment of fragments) yield { ...fragment, offset: offset + fragment.offset, chunkChecksums };
 }
 
 /**

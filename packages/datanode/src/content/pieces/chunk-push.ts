@@ -71,12 +71,12 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
     const { size, checksum: crc32c } = content;
     // Only a shard has `whole`: the size and block checksums of the chunk that it belongs to.
     const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
-    const pieceBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
+    const fragmentBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
     stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole, freesSpace } } });
     await until(() => steps.length > 0);
     if (steps.shift() === "stored") return stream.end();
-    for (let at = 0; at < bytes.length; at += pieceBytes) {
-      isWritable = stream.write({ part: { $case: "data", value: bytes.subarray(at, at + pieceBytes) } });
+    for (let at = 0; at < bytes.length; at += fragmentBytes) {
+      isWritable = stream.write({ part: { $case: "data", value: bytes.subarray(at, at + fragmentBytes) } });
       if (!isWritable) await until(() => isWritable);
     }
     stream.end();

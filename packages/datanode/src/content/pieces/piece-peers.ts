@@ -24,7 +24,7 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peer, Peers } from "../../cluster/peers.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { ChosenVersion, ChunkContent, LocalPiece, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChosenVersion, ChunkContent, LocalPiece, StoredFragment } from "../../store/chunks/chunk.js";
 import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { type BuiltPiece, pushChunk } from "./chunk-push.js";
 import { mayHaveShards } from "./chunk-targets.js";
@@ -35,7 +35,7 @@ export const findChunksMax = 256;
 
 // A lookup only reads rows, but may wait for one commit.
 const findTimeoutMs = 5_000;
-// A live peer sends a piece in a few milliseconds. A reader can go on with other shards, so it need not wait long.
+// A live peer sends a fragment in a few milliseconds. A reader can go on with other shards, so it need not wait long.
 const codedStallMs = 5_000;
 // Copies have few sources, and a rebuild sends many at once over a link that may be slow.
 const copyStallMs = 30_000;
@@ -152,9 +152,9 @@ export class PiecePeers {
     const filler = new RangeFiller(destination);
     const range = { offset: destination.offset, length: destination.target.length };
     if (this.#options.isLocal(node)) {
-      for await (const piece of this.#options.chunks.read(key, range, bulkPieceBytesMax)) {
-        filler.take(piece);
-        piece.release?.();
+      for await (const fragment of this.#options.chunks.read(key, range, bulkPieceBytesMax)) {
+        filler.take(fragment);
+        fragment.release?.();
       }
     } else await this.#readRemote(node, { ...key, ...range }, filler, signal);
     return filler.finish();
@@ -359,13 +359,16 @@ class RangeFiller {
     this.#nextOffset = destination.offset - (destination.offset % blockBytes);
   }
 
-  take(piece: Pick<StoredPiece, "offset" | "data"> & { readonly chunkChecksums?: Iterable<number> }): void {
+  take(fragment: Pick<StoredFragment, "offset" | "data"> & { readonly chunkChecksums?: Iterable<number> }): void {
     const { offset, target } = this.#destination;
-    if (piece.offset !== this.#nextOffset || piece.offset >= offset + target.length) return;
-    this.#blockChecksums ??= [...(piece.chunkChecksums ?? [])];
-    this.#nextOffset += piece.data.length;
-    const bytesInRange = piece.data.subarray(Math.max(0, offset - piece.offset), offset + target.length - piece.offset);
-    target.set(bytesInRange, Math.max(0, piece.offset - offset));
+    if (fragment.offset !== this.#nextOffset || fragment.offset >= offset + target.length) return;
+    this.#blockChecksums ??= [...(fragment.chunkChecksums ?? [])];
+    this.#nextOffset += fragment.data.length;
+    const bytesInRange = fragment.data.subarray(
+      Math.max(0, offset - fragment.offset),
+      offset + target.length - fragment.offset,
+    );
+    target.set(bytesInRange, Math.max(0, fragment.offset - offset));
   }
 
   finish(): readonly number[] {

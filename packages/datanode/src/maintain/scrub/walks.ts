@@ -154,7 +154,7 @@ export function chunkWalk(chunkStore: Pick<ChunkStore, "entries" | "verify" | "u
   return {
     bytes: () => chunkStore.usage().bytes,
 
-    /** Verifies at least one chunk, of up to 4 MiB, reading it a piece at a time. */
+    /** Verifies at least one chunk, of up to 4 MiB, reading it a fragment at a time. */
     async step(after, signal) {
       let chunks = 0;
       let bytes = 0;

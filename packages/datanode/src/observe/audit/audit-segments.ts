@@ -16,7 +16,7 @@ const segmentAgeMaxMs = 24 * 60 * 60 * 1000;
 
 const namePattern = /^audit-(\d{15})\.log$/;
 const headerBytesMax = 256;
-const pieceBytes = 256 * 1024;
+const fragmentBytes = 256 * 1024;
 
 export interface AuditRetention {
   readonly keepMs: number;
@@ -104,8 +104,8 @@ async function endOf(files: AuditFiles, segment: AuditSegment): Promise<SegmentE
   let end: SegmentEnd = { seal: undefined, bytes: 0 };
   let beforeLast = end;
   let isLastBlockIntact = true;
-  for await (const piece of readPieces(files, segment)) {
-    for (const { seal, bytes, isWhole: isIntact } of reader.read(piece)) {
+  for await (const fragment of readFragments(files, segment)) {
+    for (const { seal, bytes, isWhole: isIntact } of reader.read(fragment)) {
       beforeLast = end;
       end = { seal, bytes: end.bytes + bytes };
       isLastBlockIntact = isIntact;
@@ -120,15 +120,15 @@ interface SegmentEnd {
   readonly bytes: number;
 }
 
-export async function* readPieces(
+export async function* readFragments(
   files: AuditFiles,
   { name, bytes }: Pick<AuditSegment, "name" | "bytes">,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   for (let offset = 0; offset < bytes;) {
-    const piece = await files.read(name, offset, Math.min(pieceBytes, bytes - offset));
-    if (piece.length === 0) return;
-    offset += piece.length;
-    yield piece;
+    const fragment = await files.read(name, offset, Math.min(fragmentBytes, bytes - offset));
+    if (fragment.length === 0) return;
+    offset += fragment.length;
+    yield fragment;
   }
 }
 

@@ -76,14 +76,14 @@ export class InheritedLogs {
     return [...new Map(copies.map((copy) => [copy.position.log, copy])).values()];
   }
 
-  /** Resolves when the piece is durable. @throws QuorumError `invalid_argument` */
+  /** Resolves when the fragment is durable. @throws QuorumError `invalid_argument` */
   async store(head: AuditHead, { file, offset, content }: AuditLogPiece): Promise<void> {
     const prefix = prefixOf(head);
     if (!isSegmentName(file)) throw invalidArgument("this is not the name of a file of an audit log");
     if (!this.#copies.has(prefix)) await this.#options.files.write(prefix + file, offset, content);
   }
 
-  /** Resolves when the copy is durable, and counts. @throws QuorumError `unavailable` if pieces are missing */
+  /** Resolves when the copy is durable, and counts. @throws QuorumError `unavailable` if fragments are missing */
   async complete(head: AuditHead, { bytes, untilMs, key }: AuditLogEnd): Promise<void> {
     const { files, log } = this.#options;
     const prefix = prefixOf(head);

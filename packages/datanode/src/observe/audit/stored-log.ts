@@ -3,7 +3,7 @@ import { type Clock, expiryTimeMs, type Log } from "@quorumfs/core";
 import type { AuditHead } from "@quorumfs/proto";
 import { AuditChainReader, type AuditPoint, firstAuditPoint } from "@quorumfs/security";
 import type { AuditFiles } from "./audit-files.js";
-import { type AuditRetention, type AuditSegment, expiredEntries, readPieces, readStart } from "./audit-segments.js";
+import { type AuditRetention, type AuditSegment, expiredEntries, readFragments, readStart } from "./audit-segments.js";
 
 export interface StoredLogOptions extends AuditRetention {
   readonly files: AuditFiles;
@@ -49,11 +49,11 @@ export abstract class StoredLog {
     }
   }
 
-  /** The raw files in pieces, up to their last seal. Only the first piece of a file carries its name. */
+  /** The raw files in fragments, up to their last seal. Only the first fragment of a file carries its name. */
   async *read(): AsyncGenerator<{ readonly file: string; readonly content: Uint8Array }, void, undefined> {
     for (const segment of this.segments.map(({ name, bytes }) => ({ name, bytes }))) {
       let file = segment.name;
-      for await (const content of readPieces(this.#options.files, segment)) {
+      for await (const content of readFragments(this.#options.files, segment)) {
         yield { file, content };
         file = "";
       }
@@ -71,8 +71,8 @@ export abstract class StoredLog {
   async *lines(segment: Pick<AuditSegment, "name" | "bytes">): AsyncGenerator<readonly string[], void, undefined> {
     const { files } = this.#options;
     const reader = new AuditChainReader((await readStart(files, segment.name))?.hash ?? firstAuditPoint.hash);
-    for await (const piece of readPieces(files, segment)) {
-      for (const { text } of reader.read(piece)) yield this.#decryptLines(text.toString("utf8"));
+    for await (const fragment of readFragments(files, segment)) {
+      for (const { text } of reader.read(fragment)) yield this.#decryptLines(text.toString("utf8"));
     }
   }
 

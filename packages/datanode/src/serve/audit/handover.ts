@@ -13,7 +13,7 @@ import type { InheritedLogs } from "../../observe/audit/inherited-logs.js";
 import { headAt, type StoredLog } from "../../observe/audit/stored-log.js";
 import type { FileAudit } from "./file-audit.js";
 
-const pieceTimeoutMs = 30_000;
+const fragmentTimeoutMs = 30_000;
 
 export interface HandoverOptions {
   readonly audit: AuditLog;
@@ -130,7 +130,7 @@ async function send(
   signal: CancelSignal,
 ): Promise<void> {
   const sendPart = (part: HandOverAuditLogRequest["part"]) =>
-    channel.unary(AuditServiceService.handOverAuditLog, { head, part }, { timeoutMs: pieceTimeoutMs, signal });
+    channel.unary(AuditServiceService.handOverAuditLog, { head, part }, { timeoutMs: fragmentTimeoutMs, signal });
   let [file, offset, bytes] = ["", 0, 0];
   for await (const { file: newFile, content } of log.read()) {
     if (newFile !== "") [file, offset] = [newFile, 0];

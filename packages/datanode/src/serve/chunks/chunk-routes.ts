@@ -62,7 +62,7 @@ import {
   uploadFromWire,
   uploadsFromWire,
 } from "../../store/chunks/chunk-wire.js";
-import type { ChunkContent, ChunkWrite, StoredPiece } from "../../store/chunks/chunk.js";
+import type { ChunkContent, ChunkWrite, StoredFragment } from "../../store/chunks/chunk.js";
 import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
@@ -257,10 +257,10 @@ class ChunkService {
     // `stored` asks for a piece as this node stores it. Nothing is assembled from other nodes.
     if (request.stored) requireNode(call, context);
     const mayAssemble = !request.stored && !key.shard && context.bucket(key.owner.bucket)?.store !== undefined;
-    const read: ReadSource["read"] = (pieceBytes, options) =>
+    const read: ReadSource["read"] = (fragmentBytes, options) =>
       mayAssemble
-        ? assembler.read(key, request, { pieceBytes, signal: call.signal })
-        : chunks.read(key, request, pieceBytes, options);
+        ? assembler.read(key, request, { fragmentBytes, signal: call.signal })
+        : chunks.read(key, request, fragmentBytes, options);
     const reads = request.stored ? this.#pieceReads : this.#reads;
     if (this.#hasAnyRight(call, key.owner, ["read"])) return { reads, mayAssemble, read };
     if (!contentProof) return this.#requireByTags(call, key).then(() => ({ reads, mayAssemble, read }));
@@ -274,12 +274,12 @@ class ChunkService {
 
   async *#readIfProved(
     { key, contentProof, call }: { readonly key: ChunkKey; readonly contentProof: string; readonly call: CallContext },
-    read: () => AsyncIterable<StoredPiece>,
-  ): AsyncGenerator<StoredPiece, void, undefined> {
+    read: () => AsyncIterable<StoredFragment>,
+  ): AsyncGenerator<StoredFragment, void, undefined> {
     const proof = new ContentProof();
-    for await (const piece of this.#options.chunks.read(key, { offset: 0, length: 0 })) {
-      const isSmall = proof.add(piece.data);
-      piece.release?.();
+    for await (const fragment of this.#options.chunks.read(key, { offset: 0, length: 0 })) {
+      const isSmall = proof.add(fragment.data);
+      fragment.release?.();
       if (!isSmall) break;
     }
     if (!proof.matches(contentProof)) this.#requireAnyRight(call, key.owner, ["read"]);

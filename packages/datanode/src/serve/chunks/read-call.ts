@@ -9,11 +9,11 @@ import {
   type ServedDuplex,
 } from "@quorumfs/core";
 import type { ReadChunkRequest, ReadChunkResponse } from "@quorumfs/proto";
-import type { StoredPiece } from "../../store/chunks/chunk.js";
+import type { StoredFragment } from "../../store/chunks/chunk.js";
 import { type CallOptions, stallMs } from "./write-call.js";
 import { ProgressWatch } from "../../content/pieces/progress-watch.js";
 
-/** Each read buffers up to three pieces. To bound memory, reads beyond this many at once use small pieces. */
+/** Each read buffers up to three fragments. To bound memory, reads beyond this many at once use small fragments. */
 const largeReadsMax = 16;
 
 export interface ReadCallOptions extends CallOptions {
@@ -28,25 +28,25 @@ export interface ReadSource {
   /** Whether the read may have to build its whole range in memory. */
   readonly mayAssemble: boolean;
   /** Works like `ChunkStore.read`. */
-  readonly read: (pieceBytes: number, options: { readonly isUnverified: boolean }) => AsyncIterable<StoredPiece>;
+  readonly read: (fragmentBytes: number, options: { readonly isUnverified: boolean }) => AsyncIterable<StoredFragment>;
 }
 
-/** A piece is read while at most this many wait to be sent. */
-const unsentPiecesMax = 2;
+/** A fragment is read while at most this many wait to be sent. */
+const unsentFragmentsMax = 2;
 
-/** One ReadChunk call: a request, then pieces as fast as the caller takes them. */
+/** One ReadChunk call: a request, then fragments as fast as the caller takes them. */
 export class ReadCall {
   readonly #options: ReadCallOptions;
   readonly #watch: ProgressWatch;
   #hasRequest = false;
   #ended = false;
-  /** Pieces written to the stream but not sent yet. */
-  #unsentPieces = 0;
-  /** Undefined until the call has its slot, and after the last piece. */
-  #pieces: AsyncIterator<StoredPiece> | undefined;
+  /** Fragments written to the stream but not sent yet. */
+  #unsentFragments = 0;
+  /** Undefined until the call has its slot, and after the last fragment. */
+  #fragments: AsyncIterator<StoredFragment> | undefined;
   #isFirst = true;
   #isReading = false;
-  /** Only a piece from the store has a buffer of its own, and no checksums but those just computed from it. */
+  /** Only a fragment from the store has a buffer of its own, and no checksums but those just computed from it. */
   #mayHandOver = false;
   #releaseSlot: () => void = noop;
 
@@ -105,47 +105,47 @@ export class ReadCall {
     this.#mayHandOver = !mayAssemble;
     // The check is a third of this thread's time for a large read, and a gateway may have more threads.
     const isUnverified = request.callerVerifies === true && stream.handOver !== undefined;
-    this.#pieces = read(isLarge ? bulkPieceBytesMax : pieceBytesMax, { isUnverified })[Symbol.asyncIterator]();
+    this.#fragments = read(isLarge ? bulkPieceBytesMax : pieceBytesMax, { isUnverified })[Symbol.asyncIterator]();
     this.#advance();
   }
 
-  /** Reads the next piece, unless the caller has to take some first. The last pieces hold the slot until they are sent. */
+  /** Reads the next fragment, unless the caller has to take some first. The last hold the slot until sent. */
   #advance(): void {
     if (this.#ended || this.#isReading) return;
-    if (!this.#pieces && this.#unsentPieces === 0) return this.#end();
-    if (!this.#pieces || this.#unsentPieces > unsentPiecesMax) return this.#watch.wait();
+    if (!this.#fragments && this.#unsentFragments === 0) return this.#end();
+    if (!this.#fragments || this.#unsentFragments > unsentFragmentsMax) return this.#watch.wait();
     this.#watch.stopWaiting();
     this.#isReading = true;
-    this.#pieces.next().then(this.#onRead, (error: unknown) => {
+    this.#fragments.next().then(this.#onRead, (error: unknown) => {
       this.#isReading = false;
       this.#fail(error);
       this.#releaseSlot();
     });
   }
 
-  readonly #onRead = (next: IteratorResult<StoredPiece>): void => {
+  readonly #onRead = (next: IteratorResult<StoredFragment>): void => {
     const { stream, counts } = this.#options;
     this.#isReading = false;
     if (this.#ended) return this.#end();
     if (next.done) {
-      this.#pieces = undefined;
+      this.#fragments = undefined;
       counts.chunksRead += 1;
       stream.end();
     } else {
-      const piece = next.value;
-      counts.bytesRead += piece.data.length;
-      this.#unsentPieces += 1;
-      const message = messageOf(piece, this.#isFirst);
+      const fragment = next.value;
+      counts.bytesRead += fragment.data.length;
+      this.#unsentFragments += 1;
+      const message = messageOf(fragment, this.#isFirst);
       if (stream.handOver && this.#mayHandOver) stream.handOver(message, this.#onSent);
-      else stream.write(message, () => this.#onSent(piece));
+      else stream.write(message, () => this.#onSent(fragment));
       this.#isFirst = false;
     }
     this.#advance();
   };
 
-  readonly #onSent = (copied?: StoredPiece): void => {
+  readonly #onSent = (copied?: StoredFragment): void => {
     copied?.release?.();
-    this.#unsentPieces -= 1;
+    this.#unsentFragments -= 1;
     this.#advance();
   };
 
@@ -160,13 +160,13 @@ export class ReadCall {
     this.#ended = true;
     this.#watch.end();
     if (this.#isReading) return;
-    this.#pieces?.return?.().catch(noop);
-    this.#pieces = undefined;
+    this.#fragments?.return?.().catch(noop);
+    this.#fragments = undefined;
     this.#releaseSlot();
   }
 }
 
-function messageOf({ data, checksums, offset, chunkChecksums }: StoredPiece, isFirst: boolean): ReadChunkResponse {
+function messageOf({ data, checksums, offset, chunkChecksums }: StoredFragment, isFirst: boolean): ReadChunkResponse {
   return {
     data,
     blockCrc32c: [...checksums],

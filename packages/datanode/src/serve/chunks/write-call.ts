@@ -30,8 +30,8 @@ export const stallMs = 30_000;
  */
 const reportEveryMs = 10_000;
 
-/** A chunk's bytes go to the disk together, unless they come in more pieces than this, or slowly. */
-const gatheredPiecesMax = 16;
+/** A chunk's bytes go to the disk together, unless they come in more fragments than this, or slowly. */
+const gatheredFragmentsMax = 16;
 
 export interface CallOptions {
   /** Aborted when the caller disconnects. */
@@ -60,8 +60,8 @@ export class WriteCall {
   #receivedBytes = 0;
   #receivedAtLastBlock = 0;
   #reportedAtMs: number;
-  /** The pieces that have arrived since the last write began. */
-  #gatheredPieces = 0;
+  /** The fragments that have arrived since the last write began. */
+  #gatheredFragments = 0;
   #isWriting = false;
   /** Whether the call has to give back the memory that is reserved for its whole chunk. */
   #isSlow = false;
@@ -149,7 +149,7 @@ export class WriteCall {
       counts.bytesWritten += data.length;
       stream.reuse?.(data);
     });
-    this.#gatheredPieces += 1;
+    this.#gatheredFragments += 1;
     this.#advance(this.#header, chunk);
   }
 
@@ -162,7 +162,7 @@ export class WriteCall {
     this.#reportProgress();
   }
 
-  /** On a slow link, a large piece can take longer than the limit although its blocks keep arriving. */
+  /** On a slow link, a large fragment can take longer than the limit although its blocks keep arriving. */
   #countPartialProgress(): boolean {
     const arrivedBytes = this.#receivedBytes + (this.#options.stream.partialBytes ?? 0);
     if (!this.#chunk || arrivedBytes - this.#receivedAtLastBlock < blockBytes) return false;
@@ -182,7 +182,7 @@ export class WriteCall {
   #advance(header: ChunkHeader, chunk: ChunkWrite): void {
     if (this.#ended) return;
     const isComplete = this.#receivedBytes === header.size;
-    const isDue = this.#gatheredPieces >= (this.#isSlow ? 1 : gatheredPiecesMax);
+    const isDue = this.#gatheredFragments >= (this.#isSlow ? 1 : gatheredFragmentsMax);
     if (this.#isWriting) return this.#setPaused(isDue && !isComplete);
     if (isComplete) {
       this.#isWriting = true;
@@ -192,7 +192,7 @@ export class WriteCall {
       }, this.#fail);
     } else if (isDue) {
       this.#isWriting = true;
-      this.#gatheredPieces = 0;
+      this.#gatheredFragments = 0;
       chunk.flush().then(() => {
         this.#isWriting = false;
         if (this.#isSlow) chunk.releaseBufferSpace();

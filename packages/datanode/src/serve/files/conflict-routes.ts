@@ -13,7 +13,7 @@ import { AuditedCaller } from "../audit/audited-caller.js";
 import type { FileAudit } from "../audit/file-audit.js";
 
 /** Well below the limit of a message. */
-const pieceBytes = 1024 * 1024;
+const fragmentBytes = 1024 * 1024;
 
 export interface ConflictRoutesOptions {
   readonly self: LocalNode;
@@ -49,7 +49,8 @@ export function conflictRoutes(options: ConflictRoutesOptions): readonly Route[]
       // This node may have the only copy, also if it is no replica any more.
       const known = [copyAt(self.id, expected)];
       const { bytes } = await assembler.whole({ owner, upload, index }, { expected, known, signal });
-      for (let start = 0; start < bytes.length; start += pieceBytes) yield bytes.subarray(start, start + pieceBytes);
+      for (let start = 0; start < bytes.length; start += fragmentBytes)
+        yield bytes.subarray(start, start + fragmentBytes);
     }
   }
 

@@ -70,10 +70,10 @@ export class DurabilityCheck {
     return hasQuorum(voters, "write", (node) => holders.includes(node));
   }
 
-  #checkBatch(file: CheckedFile, pieces: readonly ChunkPiece[], signal: CancelSignal): Promise<void> {
+  #checkBatch(file: CheckedFile, refs: readonly ChunkPiece[], signal: CancelSignal): Promise<void> {
     const { pieces: holders, store } = this.#options;
     return new Promise((resolve, reject) => {
-      const round = new Round({ view: store.view, bucket: file.bucket, pieces });
+      const round = new Round({ view: store.view, bucket: file.bucket, refs });
       const abort = new CancelSource();
       const end = (error: QuorumError | undefined) => {
         signal.removeEventListener("abort", onAbort);
@@ -88,7 +88,7 @@ export class DurabilityCheck {
       if (signal.aborted) return onAbort();
       signal.addEventListener("abort", onAbort, { once: true });
       const owner = { bucket: file.bucket.id, path: file.path };
-      const rangesFor = (chunks: readonly CheckedChunk[]) => rangesOf(chunks.map(({ piece }) => piece));
+      const rangesFor = (chunks: readonly CheckedChunk[]) => rangesOf(chunks.map(({ ref }) => ref));
       const ask = <Answer>(node: NodeId, question: Promise<Answer>, record: (answer: Answer) => void): void => {
         const count = (note: () => void): void => {
           try {
@@ -126,7 +126,7 @@ export interface DurabilityCheckOptions {
 /** One chunk and the nodes that hold it. */
 interface CheckedChunk {
   /** The whole chunk as the manifest describes it, not a copy or a shard. */
-  readonly piece: ChunkPiece;
+  readonly ref: ChunkPiece;
   readonly voters: Electorate;
   readonly holders: NodeId[];
   /** The shards that have not been confirmed; undefined if only copies count. */
@@ -146,17 +146,17 @@ class Round {
   constructor(options: {
     readonly view: ClusterView;
     readonly bucket: BucketView;
-    readonly pieces: readonly ChunkPiece[];
+    readonly refs: readonly ChunkPiece[];
   }) {
-    const { view, bucket, pieces } = options;
-    this.#chunks = pieces.map((piece) => ({
-      piece,
-      voters: chunkVoters(view, bucket, piece),
+    const { view, bucket, refs } = options;
+    this.#chunks = refs.map((ref) => ({
+      ref,
+      voters: chunkVoters(view, bucket, ref),
       holders: [],
-      missingShards: shardsAtOnce(view, bucket, piece),
+      missingShards: shardsAtOnce(view, bucket, ref),
       durable: false,
     }));
-    this.#notDurableCount = pieces.length;
+    this.#notDurableCount = refs.length;
     this.chunksByNode = groupBy(this.#chunks, ({ voters }) => voters.members);
     this.chunksByShardHolder = groupBy(this.#chunks, ({ missingShards = [] }) => missingShards.map(({ node }) => node));
   }
@@ -173,7 +173,7 @@ class Round {
     this.#answerCount += 1;
     for (const [index, chunk] of chunks.entries()) {
       const state = states[index];
-      if (state?.size !== chunk.piece.bytes || state.checksum !== chunk.piece.checksum) continue;
+      if (state?.size !== chunk.ref.bytes || state.checksum !== chunk.ref.checksum) continue;
       chunk.holders.push(node);
       if (chunk.durable || !hasQuorum(chunk.voters, "write", (voter) => chunk.holders.includes(voter))) continue;
       chunk.durable = true;
@@ -185,7 +185,7 @@ class Round {
     this.#answerCount += 1;
     for (const { chunk: position, shard, size, crc32c } of shards) {
       const chunk = chunks[position];
-      if (!chunk?.missingShards || size !== chunk.piece.bytes || crc32c !== chunk.piece.checksum) continue;
+      if (!chunk?.missingShards || size !== chunk.ref.bytes || crc32c !== chunk.ref.checksum) continue;
       chunk.missingShards = chunk.missingShards.filter(
         (location) => location.node !== node || !sameShard(location.shard, shard),
       );
@@ -203,13 +203,13 @@ class Round {
   shortfallError(): QuorumError {
     const incompleteChunk = this.#chunks.find(({ durable }) => !durable);
     if (!incompleteChunk) throw new QuorumError({ code: "internal", message: "no chunk is missing" });
-    const { piece, voters, holders, missingShards = [] } = incompleteChunk;
+    const { ref, voters, holders, missingShards = [] } = incompleteChunk;
     const { needed, got } = quorumShortfall(voters, "write", (node) => holders.includes(node));
     const nodes: NodeFailure[] = voters.members
       .filter((node) => !holders.includes(node))
       .map((node) => ({ node, reason: this.#failures.get(node) ?? "does not have it, or has different bytes" }));
     const nodeReasons = nodes.map(({ node, reason }) => `node ${node}: ${reason}`).join("; ");
-    const name = `chunk ${piece.index} of upload ${uploadName(piece.upload)}`;
+    const name = `chunk ${ref.index} of upload ${uploadName(ref.upload)}`;
     const shardReasons = missingShards.map(
       ({ node, shard }) => `; node ${node} has not confirmed shard ${shard.number}`,
     );

@@ -65,11 +65,11 @@ export class ChunkFileWrite implements ChunkWrite {
       await this.discard();
       throw invalidArgument(`the chunk was not stored: got more than the expected ${expected.size} bytes`);
     }
-    const pieces = this.#gathered.splice(0);
+    const fragments = this.#gathered.splice(0);
     try {
       await (this.#writing = append(
         draft,
-        pieces.map(({ bytes }) => bytes),
+        fragments.map(({ bytes }) => bytes),
       ));
     } catch (error) {
       const failure = await this.#handleFailure(error);
@@ -78,7 +78,7 @@ export class ChunkFileWrite implements ChunkWrite {
     } finally {
       this.#writing = undefined;
     }
-    for (const { onWritten } of pieces) onWritten();
+    for (const { onWritten } of fragments) onWritten();
   }
 
   releaseBufferSpace(): void {
@@ -150,7 +150,7 @@ export class ChunkFileWrite implements ChunkWrite {
       throw new QuorumError({ code: "cancelled", message: "the upload of this chunk was cancelled" });
     assert(
       this.#state === "open" && this.#writing === undefined,
-      "the bytes of a chunk must be written one piece at a time",
+      "the bytes of a chunk must be written one fragment at a time",
     );
   }
 
@@ -185,6 +185,6 @@ export function reportWriteFailure(thrown: unknown, onDiskError: (error: QuorumE
   return new QuorumError({ code: "unavailable", message: error.message, cause: error });
 }
 
-function append(draft: ContentDraft, pieces: readonly Uint8Array[]): Promise<void> {
-  return draft.writev ? draft.writev(pieces) : draft.write(Buffer.concat(pieces));
+function append(draft: ContentDraft, fragments: readonly Uint8Array[]): Promise<void> {
+  return draft.writev ? draft.writev(fragments) : draft.write(Buffer.concat(fragments));
 }

@@ -23,7 +23,7 @@ import {
 import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyBytes, uploadPartOf } from "./chunk-key.js";
 import type { ChunkRow } from "./chunk-rows.js";
-import type { ChunkContent, StoredPiece } from "./chunk.js";
+import type { ChunkContent, StoredFragment } from "./chunk.js";
 import type { CachePolicy } from "./cache-policy.js";
 
 /** Maximum cached footers, about 600 bytes each: enough for 32 GiB of chunks. */
@@ -51,16 +51,16 @@ interface Range {
   readonly length: number;
 }
 
-interface PieceOptions {
-  readonly pieceBytes: number;
+interface FragmentOptions {
+  readonly fragmentBytes: number;
   readonly isUnverified?: boolean;
 }
 
 /** A read that is under way. */
-interface Cursor extends PieceOptions {
+interface Cursor extends FragmentOptions {
   readonly keyBytes: Buffer;
   row: ChunkRow;
-  /** Where the next piece begins. */
+  /** Where the next fragment begins. */
   start: number;
   readonly end: number;
   readonly bypassCache: boolean;
@@ -68,8 +68,8 @@ interface Cursor extends PieceOptions {
   readonly onDamage: (row: ChunkRow) => ChunkRow;
 }
 
-type NextPiece = IteratorResult<StoredPiece, undefined>;
-const noMorePieces = Promise.resolve<NextPiece>({ done: true, value: undefined });
+type NextFragment = IteratorResult<StoredFragment, undefined>;
+const noMoreFragments = Promise.resolve<NextFragment>({ done: true, value: undefined });
 
 /** Reads chunks, checks them against their checksums, and reports the damage that it finds. */
 export class ChunkReader {
@@ -82,20 +82,20 @@ export class ChunkReader {
   }
 
   /** See `ChunkStore.read`. */
-  read(key: ChunkKey, range: Range, options: PieceOptions): AsyncIterableIterator<StoredPiece> {
+  read(key: ChunkKey, range: Range, options: FragmentOptions): AsyncIterableIterator<StoredFragment> {
     const { index, adopt } = this.#options;
     const keyBytes = chunkKeyBytes(key);
     let cursor: Cursor | undefined;
-    const first = () => this.#nextPiece(() => (cursor = this.#cursorFor(key, keyBytes, range, options)));
+    const first = () => this.#nextFragment(() => (cursor = this.#cursorFor(key, keyBytes, range, options)));
     const begin = () => (index.chunk(keyBytes) ? first() : adopt(key).then(first));
-    const pieces: AsyncIterableIterator<StoredPiece> = {
-      [Symbol.asyncIterator]: () => pieces,
+    const fragments: AsyncIterableIterator<StoredFragment> = {
+      [Symbol.asyncIterator]: () => fragments,
       next: () => {
         if (!cursor) return index.tables.chunks.prefetcher?.keys([keyBytes])?.then(begin) ?? begin();
-        return cursor.start < cursor.end ? this.#nextPiece(cursor) : noMorePieces;
+        return cursor.start < cursor.end ? this.#nextFragment(cursor) : noMoreFragments;
       },
     };
-    return pieces;
+    return fragments;
   }
 
   /** See `ChunkStore.verify`. */
@@ -128,13 +128,13 @@ export class ChunkReader {
     const onDamage = (): never => {
       throw new QuorumError({ code: "corrupt", message: "the file is damaged" });
     };
-    const cursor = { keyBytes, row, start: 0, end: size, pieceBytes: bulkPieceBytesMax, bypassCache, onDamage };
+    const cursor = { keyBytes, row, start: 0, end: size, fragmentBytes: bulkPieceBytesMax, bypassCache, onDamage };
     const blocks: number[] = [];
     while (cursor.start < size) {
-      const piece = (await this.#nextPiece(cursor).catch(unlessUnreadable))?.value;
-      if (!piece) return false;
-      blocks.push(...piece.checksums);
-      piece.release?.();
+      const fragment = (await this.#nextFragment(cursor).catch(unlessUnreadable))?.value;
+      if (!fragment) return false;
+      blocks.push(...fragment.checksums);
+      fragment.release?.();
     }
     return checksumOfBlocks({ size, blocks }) === checksum;
   }
@@ -176,7 +176,7 @@ export class ChunkReader {
     key: ChunkKey,
     keyBytes: Buffer,
     { offset, length }: Range,
-    { pieceBytes, isUnverified = false }: PieceOptions,
+    { fragmentBytes, isUnverified = false }: FragmentOptions,
   ): Cursor {
     const row = this.#rowOf(key, keyBytes);
     const { size, place } = row;
@@ -191,7 +191,7 @@ export class ChunkReader {
       throw this.#options.damage.report(key, keyBytes);
     };
     const bypassCache = isStreaming && this.#options.cache.isFirstUse(place);
-    return { keyBytes, row, start, end, pieceBytes, isUnverified, bypassCache, onDamage };
+    return { keyBytes, row, start, end, fragmentBytes, isUnverified, bypassCache, onDamage };
   }
 
   /** @throws QuorumError `not_found`, `corrupt` */
@@ -205,15 +205,15 @@ export class ChunkReader {
     return row;
   }
 
-  /** Reads as many blocks as fit into a piece. A footer that follows them comes with the same system call. */
-  async #nextPiece(source: Cursor | (() => Cursor)): Promise<NextPiece> {
+  /** Reads as many blocks as fit into a fragment. A footer that follows them comes with the same system call. */
+  async #nextFragment(source: Cursor | (() => Cursor)): Promise<NextFragment> {
     const cursor = typeof source === "function" ? source() : source;
-    const { keyBytes, start, end, pieceBytes, bypassCache } = cursor;
+    const { keyBytes, start, end, fragmentBytes, bypassCache } = cursor;
     // Only plain buffers can move to the gateway's thread.
     const pool = bypassCache ? alignedBuffers : plainBuffers;
     for (; ; cursor.row = cursor.onDamage(cursor.row)) {
       const { place, size } = cursor.row;
-      const bytes = Math.min(size - start, Math.ceil((end - start) / blockBytes) * blockBytes, pieceBytes);
+      const bytes = Math.min(size - start, Math.ceil((end - start) / blockBytes) * blockBytes, fragmentBytes);
       let footer = this.#footers.get(place);
       const withFooter = !footer && start + bytes === size;
       const enoughBytes = withFooter ? bytes + footerBytes({ size, keyBytes: keyBytes.length }) : bytes;

@@ -25,7 +25,7 @@ import type {
   ChunkWrite,
   ChunkUsage,
   KeepOptions,
-  StoredPiece,
+  StoredFragment,
 } from "./chunk.js";
 import { ChunkOwners } from "./chunk-owners.js";
 import { type ChunkParts, type ChunkStoreOptions, createChunkParts } from "./chunk-parts.js";
@@ -241,17 +241,17 @@ export class ChunkStore {
    * Yields the whole blocks that overlap a range, in order.
    *
    * @param range.length 0 reads to the end of the chunk
-   * @param pieceBytes the maximum size of a piece, a multiple of the block size
+   * @param fragmentBytes the maximum size of a fragment, a multiple of the block size
    * @param options.isUnverified the caller checks the blocks itself
    * @throws QuorumError `not_found`; `corrupt`; `invalid_argument`: the range starts past the end of the chunk
    */
   read(
     key: ChunkKey,
     range: { readonly offset: number; readonly length: number },
-    pieceBytes = pieceBytesMax,
+    fragmentBytes = pieceBytesMax,
     { isUnverified = false } = {},
-  ): AsyncIterableIterator<StoredPiece> {
-    return this.#parts.reader.read(key, range, { pieceBytes, isUnverified });
+  ): AsyncIterableIterator<StoredFragment> {
+    return this.#parts.reader.read(key, range, { fragmentBytes, isUnverified });
   }
 
   /** Reads the whole chunk. "damaged" is also reported to {@link onDamage}; "gone" means that it does not exist. */

@@ -37,7 +37,7 @@ export interface LocalPiece {
 }
 
 /** Part of a chunk, made of whole, verified blocks. */
-export interface StoredPiece {
+export interface StoredFragment {
   /** Where in the chunk `data` begins. */
   readonly offset: number;
   /** The caller owns this buffer. */

@@ -15,8 +15,8 @@ const leaseMs = 20_000;
 const config = { uploadLeaseMs: leaseMs, retireAfterMs: 1000 };
 const stepsPerHistory = 20;
 const chunkBytes = 50_000;
-const pieceBytes = inlineBytesMax + 10_000;
-const chunksPerUpload = Math.ceil(pieceBytes / chunkBytes);
+const fragmentBytes = inlineBytesMax + 10_000;
+const chunksPerUpload = Math.ceil(fragmentBytes / chunkBytes);
 const runSeed = Number(process.env["SEED"] ?? 1);
 
 let cluster: SmallCluster;
@@ -95,7 +95,7 @@ class History {
 
   async #upload(): Promise<{ readonly number: number; readonly bytes: Uint8Array; readonly extent: Extent }> {
     const number = (this.#uploads += 1);
-    const bytes = noise(pieceBytes, number);
+    const bytes = noise(fragmentBytes, number);
     // Two of the three replicas get the chunk now; the third has to fetch it later.
     const spared = this.#draw(4);
     const to = [0, 1, 2].filter((node) => node !== spared);

@@ -34,7 +34,7 @@ import { bytesOf, contentOf, keyOf, owner, range, TestStore, uploadId } from "..
 const network = grpcNetwork({ log: silentLog });
 const closing: (() => void | Promise<void>)[] = [];
 const kib = 1024;
-const pieceBytes = 256 * kib;
+const fragmentBytes = 256 * kib;
 
 afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
@@ -125,8 +125,8 @@ class Writer {
   }
 
   sendAll(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; at += pieceBytes)
-      this.stream.write(dataOf(bytes.subarray(at, at + pieceBytes)));
+    for (let at = 0; at < bytes.length; at += fragmentBytes)
+      this.stream.write(dataOf(bytes.subarray(at, at + fragmentBytes)));
   }
 }
 
@@ -174,7 +174,7 @@ describe("WriteChunk and ReadChunk", () => {
     expect(await write(channel, bytes)).toEqual(["stored"]);
     const messages = await read(channel);
     expect(Buffer.concat(messages.map(({ data }) => data)).equals(bytes)).toBe(true);
-    expect(Math.max(...messages.map(({ data }) => data.length))).toBeLessThanOrEqual(pieceBytes);
+    expect(Math.max(...messages.map(({ data }) => data.length))).toBeLessThanOrEqual(fragmentBytes);
     const streamed = [];
     const stream = channel.serverStream(ChunkServiceService.readChunk, requestOf({ offset: size - 1, length: 1 }), {});
     for await (const message of stream) streamed.push(message);
@@ -340,7 +340,7 @@ describe.each([
     const writer = await openWriter(server);
     writer.stream.write(headerOf(bytesOf(1, 4 * 1024 * kib)));
     await writer.step();
-    writer.stream.write(dataOf(bytesOf(1, pieceBytes)));
+    writer.stream.write(dataOf(bytesOf(1, fragmentBytes)));
     await turnUntil(() => server.node.store.incomingBytes > 0);
     writer.stream.cancel();
     await expectNothingLeft(server);
@@ -385,14 +385,14 @@ describe.each([
   test.each([
     [16, 1],
     [40, 3],
-  ])("a chunk that arrives in %i pieces takes %i writes to its file", async (pieces, writes) => {
+  ])("a chunk that arrives in %i fragments takes %i writes to its file", async (fragments, writes) => {
     const server = await serve();
     const { files, store } = server.node;
     const create = files.create.bind(files);
     const draft = create("aa");
     const write = jest.spyOn(draft, "write");
     files.create = () => draft;
-    const bytes = bytesOf(1, pieces * kib);
+    const bytes = bytesOf(1, fragments * kib);
     const writer = await openWriter(server);
     writer.stream.write(headerOf(bytes));
     await writer.step();
@@ -413,8 +413,8 @@ describe.each([
       const draft = create(name);
       return {
         ...draft,
-        write: async (...pieces) => {
-          const bytes = Buffer.concat(pieces);
+        write: async (...fragments) => {
+          const bytes = Buffer.concat(fragments);
           await new Promise<void>((resolve) => waiting.push(resolve));
           taken += bytes.byteLength;
           await draft.write(bytes);
@@ -665,14 +665,14 @@ describe("StatChunks and KeepChunks", () => {
   });
 });
 
-test("at most sixteen concurrent reads get large pieces", async () => {
+test("at most sixteen concurrent reads get large fragments", async () => {
   const readers = 18;
-  const firstPiecesKib: number[] = [];
+  const firstFragmentsKib: number[] = [];
   class SlowFiles extends MemoryContentFiles {
     override async read(place: string, offset: number, target: Uint8Array) {
       if (offset === 0) {
-        firstPiecesKib.push(target.length / kib);
-        await turnUntil(() => firstPiecesKib.length === readers);
+        firstFragmentsKib.push(target.length / kib);
+        await turnUntil(() => firstFragmentsKib.length === readers);
       }
       return super.read(place, offset, target);
     }
@@ -684,7 +684,7 @@ test("at most sixteen concurrent reads get large pieces", async () => {
     Array.from({ length: readers }, () => read(channel, { index: 1, largePieces: true })),
   );
   // A whole chunk is read together with the page of its footer.
-  expect(firstPiecesKib.sort((a, b) => a - b)).toEqual([256, 256, ...Array.from({ length: 16 }, () => 1024 + 4)]);
+  expect(firstFragmentsKib.sort((a, b) => a - b)).toEqual([256, 256, ...Array.from({ length: 16 }, () => 1024 + 4)]);
   for (const messages of reads) {
     expect(Buffer.concat(messages.map(({ data }) => data)).equals(bytes)).toBe(true);
   }

@@ -5,7 +5,7 @@ import { SlowCalls } from "../../../src/serve/chunks/slow-calls.js";
 import { stallMs, WriteCall } from "../../../src/serve/chunks/write-call.js";
 import { keyOf, never, TestStore } from "../../store/chunks/fixture.js";
 
-test("a large piece may take minutes, as long as one of its blocks arrives every 30 s", async () => {
+test("a large fragment may take minutes, as long as one of its blocks arrives every 30 s", async () => {
   const { store, clock } = await TestStore.open();
   let deliver;
   const stream = {

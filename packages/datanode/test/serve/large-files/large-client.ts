@@ -15,7 +15,7 @@ import { extentOf, sha256, upload } from "./fixture.js";
 
 const bucket = 1;
 const options = { timeoutMs: 10_000 };
-const pieceBytes = 256 * 1024;
+const fragmentBytes = 256 * 1024;
 
 export interface PutLarge extends PutMore {
   /** The node to send the request to; defaults to the first. */
@@ -47,10 +47,10 @@ export class LargeClient {
   ): Promise<Extent> {
     const { first = 0, to } = more;
     const extent = { ...extentOf(number, bytes, more.chunkBytes), first };
-    for (const piece of chunksOf([extent], { offset: 0, length: bytes.length })) {
-      const content = bytes.subarray(piece.fileOffset, piece.fileOffset + piece.bytes);
-      const nodes = to?.(piece.index) ?? this.replicasOf(number, piece.index);
-      await Promise.all(nodes.map((node) => this.writeChunk(node, path, { number, index: piece.index }, content)));
+    for (const ref of chunksOf([extent], { offset: 0, length: bytes.length })) {
+      const content = bytes.subarray(ref.fileOffset, ref.fileOffset + ref.bytes);
+      const nodes = to?.(ref.index) ?? this.replicasOf(number, ref.index);
+      await Promise.all(nodes.map((node) => this.writeChunk(node, path, { number, index: ref.index }, content)));
     }
     return extent;
   }
@@ -82,8 +82,8 @@ export class LargeClient {
           return;
         }
         proceeded = true;
-        for (let at = 0; at < bytes.length; at += pieceBytes) {
-          stream.write({ part: { $case: "data", value: bytes.subarray(at, at + pieceBytes) } });
+        for (let at = 0; at < bytes.length; at += fragmentBytes) {
+          stream.write({ part: { $case: "data", value: bytes.subarray(at, at + fragmentBytes) } });
         }
       });
       stream.onEnd((error) => reject(error ?? new Error("the stream ended")));

@@ -52,26 +52,26 @@ describe("store and read", () => {
     await node.put(keyOf(1, 0), bytes);
     await fc.assert(
       fc.property(fc.nat(size - 1), fc.nat(size + 100), async (offset, length) => {
-        const pieces = await node.pieces(keyOf(1, 0), offset, length);
+        const fragments = await node.fragments(keyOf(1, 0), offset, length);
         const end = length === 0 ? size : Math.min(size, offset + length);
         const first = offset - (offset % blockBytes);
         const last = Math.min(size, Math.ceil(end / blockBytes) * blockBytes);
-        expect(Buffer.concat(pieces.map(({ data }) => data)).equals(bytes.subarray(first, last))).toBe(true);
+        expect(Buffer.concat(fragments.map(({ data }) => data)).equals(bytes.subarray(first, last))).toBe(true);
         let at = first;
-        for (const piece of pieces) {
-          expect(piece.offset).toBe(at);
-          expect(piece.data.length).toBeLessThanOrEqual(4 * blockBytes);
-          const blocks = Array.from({ length: Math.ceil(piece.data.length / blockBytes) }, (_, block) =>
-            crc32c(piece.data.subarray(block * blockBytes, (block + 1) * blockBytes)),
+        for (const fragment of fragments) {
+          expect(fragment.offset).toBe(at);
+          expect(fragment.data.length).toBeLessThanOrEqual(4 * blockBytes);
+          const blocks = Array.from({ length: Math.ceil(fragment.data.length / blockBytes) }, (_, block) =>
+            crc32c(fragment.data.subarray(block * blockBytes, (block + 1) * blockBytes)),
           );
-          expect(piece.checksums).toEqual(blocks);
-          at += piece.data.length;
+          expect(fragment.checksums).toEqual(blocks);
+          at += fragment.data.length;
         }
       }),
       { numRuns: 60 },
     );
-    await expect(node.pieces(keyOf(1, 0), size)).rejects.toMatchObject({ code: "invalid_argument" });
-    await expect(node.pieces(keyOf(1, 1))).rejects.toMatchObject({ code: "not_found" });
+    await expect(node.fragments(keyOf(1, 0), size)).rejects.toMatchObject({ code: "invalid_argument" });
+    await expect(node.fragments(keyOf(1, 1))).rejects.toMatchObject({ code: "not_found" });
   });
 
   test("chunks of different files, uploads and indices are different chunks", async () => {

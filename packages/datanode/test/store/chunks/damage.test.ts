@@ -62,9 +62,9 @@ describe("damaged files", () => {
     const { node, place } = await startWithChunk();
     const file = node.files.bytesAt(place);
     file[blockBytes + 5] = (file[blockBytes + 5] ?? 0) ^ 1;
-    const pieces = await node.pieces(key, 2 * blockBytes, 0);
-    expect(Buffer.concat(pieces.map(({ data }) => data)).equals(bytes.subarray(2 * blockBytes))).toBe(true);
-    await expect(node.pieces(key, blockBytes, 1)).rejects.toMatchObject({ code: "corrupt" });
+    const fragments = await node.fragments(key, 2 * blockBytes, 0);
+    expect(Buffer.concat(fragments.map(({ data }) => data)).equals(bytes.subarray(2 * blockBytes))).toBe(true);
+    await expect(node.fragments(key, blockBytes, 1)).rejects.toMatchObject({ code: "corrupt" });
   });
 
   test.each<[string, (node: TestStore, place: string) => void | Promise<void>]>([

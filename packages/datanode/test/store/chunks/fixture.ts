@@ -2,7 +2,7 @@ import { bucketId, type CancelSignal, type ChunkRange, type Random, silentLog } 
 import { crc32c } from "@quorumfs/platform";
 import { MemoryDisk, VirtualClock } from "@quorumfs/test-support/fakes";
 import { type ChunkKey, chunkKeyOf, type FileOwner } from "../../../src/store/chunks/chunk-key.js";
-import type { ChunkContent, StoredPiece } from "../../../src/store/chunks/chunk.js";
+import type { ChunkContent, StoredFragment } from "../../../src/store/chunks/chunk.js";
 import type { ChunkStoreOptions } from "../../../src/store/chunks/chunk-parts.js";
 import { ChunkStore } from "../../../src/store/chunks/chunk-store.js";
 import { MemoryContentFiles } from "../../support/memory-content-files.js";
@@ -137,14 +137,14 @@ export class TestStore {
     return "stored";
   }
 
-  async pieces(key: ChunkKey, offset = 0, length = 0): Promise<StoredPiece[]> {
-    const pieces: StoredPiece[] = [];
-    for await (const piece of this.store.read(key, { offset, length })) pieces.push(piece);
-    return pieces;
+  async fragments(key: ChunkKey, offset = 0, length = 0): Promise<StoredFragment[]> {
+    const fragments: StoredFragment[] = [];
+    for await (const fragment of this.store.read(key, { offset, length })) fragments.push(fragment);
+    return fragments;
   }
 
   async bytes(key: ChunkKey): Promise<Buffer> {
-    return Buffer.concat((await this.pieces(key)).map(({ data }) => data));
+    return Buffer.concat((await this.fragments(key)).map(({ data }) => data));
   }
 
   async isHere(key: ChunkKey): Promise<boolean> {

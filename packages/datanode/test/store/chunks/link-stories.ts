@@ -27,7 +27,7 @@ class Bed {
   async start({ keys = undefined, linksCopies = true } = {}): Promise<void> {
     await this.stop();
     const { disk, clock } = this;
-    const files = (this.files = openContentFiles({ directory: this.directory, keys, shelfFilesMax: 2 }));
+    const files = (this.files = openContentFiles({ directory: this.directory, keys, subdirectoryFilesMax: 2 }));
     this.node = await TestStore.open({ disk, clock, files, linksCopies, fullBelow: 0 });
   }
 

@@ -112,9 +112,9 @@ test("chunks on a real disk survive a restart, and are deleted when overwritten"
   const second = await open();
   expect(second.usage()).toEqual(usage);
   for (const [index, size] of sizes.entries()) {
-    const pieces: Uint8Array[] = [];
-    for await (const { data } of second.read(keyOf(1, index), { offset: 0, length: 0 })) pieces.push(data);
-    expect(Buffer.concat(pieces).equals(bytesOf(index, size))).toBe(true);
+    const fragments: Uint8Array[] = [];
+    for await (const { data } of second.read(keyOf(1, index), { offset: 0, length: 0 })) fragments.push(data);
+    expect(Buffer.concat(fragments).equals(bytesOf(index, size))).toBe(true);
   }
   await second.keep(owner, { counter: 1, node: 1, incarnation: 1 }, [range(1, 0, 60)]);
   await put(second, 2, 0, bytesOf(99, 100));
@@ -151,10 +151,10 @@ testCache("a chunk enters the page cache with its second bulk read, and not with
   await put(store, 1, 1, bytes);
   const cached = () => cachedBytes(join(directory, "chunks", filesOnDisk()[0] ?? ""));
   const read = async () => {
-    const pieces: Uint8Array[] = [];
-    for await (const { data } of store.read(keyOf(1, 1), { offset: 0, length: 0 }, mebi)) pieces.push(data);
-    expect(pieces.map(({ length }) => length)).toEqual([mebi, mebi, mebi, 1000]);
-    expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
+    const fragments: Uint8Array[] = [];
+    for await (const { data } of store.read(keyOf(1, 1), { offset: 0, length: 0 }, mebi)) fragments.push(data);
+    expect(fragments.map(({ length }) => length)).toEqual([mebi, mebi, mebi, 1000]);
+    expect(Buffer.concat(fragments).equals(bytes)).toBe(true);
   };
   expect(await store.verify(keyOf(1, 1))).toBe("intact");
   await read();
@@ -171,7 +171,7 @@ testCache("a client's fresh chunk is read from the page cache, but scrubbed from
   await write.commit();
   const diskReadBytes = () => process.resourceUsage().fsRead * 512;
   const before = diskReadBytes();
-  for await (const piece of store.read(keyOf(1, 1), { offset: 0, length: 0 }, 2 ** 20)) piece.release();
+  for await (const fragment of store.read(keyOf(1, 1), { offset: 0, length: 0 }, 2 ** 20)) fragment.release();
   expect(diskReadBytes() - before).toBeLessThan(bytes.length / 2);
   expect(await store.verify(keyOf(1, 1))).toBe("intact");
   expect(diskReadBytes() - before).toBeGreaterThanOrEqual(bytes.length);

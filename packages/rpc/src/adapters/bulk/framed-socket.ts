@@ -13,7 +13,7 @@ import { readInto, type Reader } from "./read-into.js";
 export const frameKinds = { call: 0x51, message: 0x52, end: 0x53 } as const;
 export type FrameKind = (typeof frameKinds)[keyof typeof frameKinds];
 
-// `contentOffset` is where the first large piece begins in the body, modulo the page size. The receiver aligns by it.
+// `contentOffset` is the first large fragment's offset in the body, modulo the page size. The receiver aligns to it.
 const headerOffsets = { kind: 0, length: 1, contentOffset: 5 } as const;
 const headerBytes = 7;
 
@@ -22,7 +22,7 @@ const headerBytes = 7;
  */
 const staging = Buffer.allocUnsafeSlow(4096);
 
-/** Up to this size, copying a piece is cheaper than writing it separately. */
+/** Up to this size, copying a fragment is cheaper than writing it separately. */
 const copyBytesMax = 4096;
 
 export interface FrameHandler {
@@ -87,28 +87,28 @@ export class FramedSocket implements Reader {
   /**
    * Frames that are sent together share one system call.
    *
-   * @param pieces the body; they must not change until `onSent`, which is not called if the connection breaks
+   * @param fragments the body; they must not change until `onSent`, which is not called if the connection breaks
    */
-  send(kind: FrameKind, pieces: readonly Uint8Array[], onSent?: () => void): void {
+  send(kind: FrameKind, fragments: readonly Uint8Array[], onSent?: () => void): void {
     if (this.#unsent.length === 0) process.nextTick(this.#flush);
     const header = Buffer.allocUnsafe(headerBytes);
     let length = 0;
     let contentOffset: number | undefined;
-    for (const piece of pieces) {
-      if (piece.length > copyBytesMax) contentOffset ??= length;
-      length += piece.length;
+    for (const fragment of fragments) {
+      if (fragment.length > copyBytesMax) contentOffset ??= length;
+      length += fragment.length;
     }
     header[headerOffsets.kind] = kind;
     header.writeUInt32BE(length, headerOffsets.length);
     header.writeUInt16BE((contentOffset ?? 0) % pageBytes, headerOffsets.contentOffset);
-    this.#unsent.push(header, ...pieces);
+    this.#unsent.push(header, ...fragments);
     if (onSent) this.#onSent.push(onSent);
   }
 
   readonly #flush = (): void => {
     const socket = this.#socket;
     if (!this.#isStarted || this.#unsent.length === 0 || socket.destroyed) return;
-    const pieces = joinSmallPieces(this.#unsent);
+    const fragments = joinSmallFragments(this.#unsent);
     const onSent = this.#onSent;
     this.#unsent = [];
     this.#onSent = [];
@@ -116,8 +116,8 @@ export class FramedSocket implements Reader {
       if (!error) for (const callback of onSent) callback();
     };
     socket.cork();
-    for (const [index, piece] of pieces.entries())
-      socket.write(piece, index === pieces.length - 1 ? onWritten : undefined);
+    for (const [index, fragment] of fragments.entries())
+      socket.write(fragment, index === fragments.length - 1 ? onWritten : undefined);
     socket.uncork();
   };
 
@@ -213,16 +213,16 @@ export class FramedSocket implements Reader {
   }
 }
 
-function joinSmallPieces(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
+function joinSmallFragments(fragments: readonly Uint8Array[]): readonly Uint8Array[] {
   const joined: Uint8Array[] = [];
   let small: Uint8Array[] = [];
-  for (const piece of pieces) {
-    if (piece.length <= copyBytesMax) {
-      small.push(piece);
+  for (const fragment of fragments) {
+    if (fragment.length <= copyBytesMax) {
+      small.push(fragment);
       continue;
     }
     if (small.length > 0) joined.push(Buffer.concat(small));
-    joined.push(piece);
+    joined.push(fragment);
     small = [];
   }
   if (small.length > 0) joined.push(Buffer.concat(small));

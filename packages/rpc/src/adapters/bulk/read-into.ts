@@ -15,7 +15,7 @@ export interface Reader {
  * @returns whether they are read without a copy
  */
 export function readInto(socket: Socket, reader: Reader): boolean {
-  // Pass on any bytes that Node.js has already buffered. Without a size, Node.js returns only the first piece.
+  // Pass on any bytes that Node.js has already buffered. Without a size, Node.js returns only the first fragment.
   const bufferedBytes: unknown = socket.readableLength > 0 ? socket.read(socket.readableLength) : undefined;
   if (bufferedBytes instanceof Uint8Array) copy(bufferedBytes, reader);
   if (setOnRead(socket, { buffer: () => reader.target(), callback: (bytes) => reader.filled(bytes) })) return true;

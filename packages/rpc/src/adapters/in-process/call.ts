@@ -256,21 +256,21 @@ class Pipe {
   };
 }
 
-/** Copies the pieces into a pooled buffer, with the first large one at the start of a page, as direct I/O needs it. */
-function join(pieces: readonly Uint8Array[], pool: BufferPool): Uint8Array {
+/** Copies the fragments into a pooled buffer, with the first large one at the start of a page, for direct I/O. */
+function join(fragments: readonly Uint8Array[], pool: BufferPool): Uint8Array {
   let length = 0;
   let contentOffset: number | undefined;
-  for (const piece of pieces) {
-    if (piece.length > pageBytes) contentOffset ??= length;
-    length += piece.length;
+  for (const fragment of fragments) {
+    if (fragment.length > pageBytes) contentOffset ??= length;
+    length += fragment.length;
   }
-  if (contentOffset === undefined) return Buffer.concat(pieces, length);
+  if (contentOffset === undefined) return Buffer.concat(fragments, length);
   const padding = pageBytes - (contentOffset % pageBytes);
   const bytes = pool.take(padding + length).subarray(padding);
   let at = 0;
-  for (const piece of pieces) {
-    copyInto(bytes, piece, at);
-    at += piece.length;
+  for (const fragment of fragments) {
+    copyInto(bytes, fragment, at);
+    at += fragment.length;
   }
   return bytes;
 }

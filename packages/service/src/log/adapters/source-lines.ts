@@ -11,7 +11,7 @@ import { gunzipSync } from "node:zlib";
 /** As differences to the previous span of its row. Line 0 is code of a library. */
 type Span = readonly [firstColumn: number, source: number, line: number];
 
-/** An error may repeat with every request. Far more than the positions at which one process fails. */
+/** An error may repeat with every request. Far more than the lines at which one process fails. */
 const positionsMax = 1000;
 const positions = new Map<string, string>();
 

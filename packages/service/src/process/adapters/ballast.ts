@@ -21,7 +21,7 @@ const inodesName = "ballast.d";
 const ballastInodes = 32;
 /** Both segments of a journal, and as much again for the tables. */
 const ballastBytesMax = 32 * 2 ** 20;
-const pieceBytes = 2 ** 20;
+const fragmentBytes = 2 ** 20;
 /** Also the time until the first check, so that writing the file does not slow the start. */
 const checkEveryMs = 10_000;
 
@@ -64,11 +64,11 @@ async function adjustBallast(directory: string): Promise<string | undefined> {
   if (freeBytes < 3 * bytes) return "the volume is nearly full; make room, or a start may fail once it is quite full";
   const file = await open(path, "a", 0o600);
   try {
-    // One buffer for all pieces: the allocator would keep the memory of many.
-    const piece = Buffer.allocUnsafeSlow(pieceBytes);
+    // One buffer for all fragments: the allocator would keep the memory of many.
+    const fragment = Buffer.allocUnsafeSlow(fragmentBytes);
     // Random, because zeros take no room on a file system that compresses.
-    for (let written = presentBytes; written < bytes; written += pieceBytes) {
-      await file.appendFile(randomFillSync(piece).subarray(0, bytes - written));
+    for (let written = presentBytes; written < bytes; written += fragmentBytes) {
+      await file.appendFile(randomFillSync(fragment).subarray(0, bytes - written));
     }
     await file.datasync();
   } finally {

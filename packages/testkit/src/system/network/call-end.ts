@@ -7,7 +7,7 @@ import type { Connection, Side } from "./connection.js";
 
 /** The unit of data on a stream. */
 export type Frame =
-  | { readonly kind: "message"; readonly pieces: readonly Uint8Array[]; readonly onSent?: (() => void) | undefined }
+  | { readonly kind: "message"; readonly fragments: readonly Uint8Array[]; readonly onSent?: (() => void) | undefined }
   /** The client has finished sending. */
   | { readonly kind: "half-close" }
   /** The server's final frame. */
@@ -79,7 +79,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
 
   write(message: Out, onSent?: () => void): boolean {
     if (this.#isWriteClosed) return true;
-    this.#send({ kind: "message", pieces: this.#options.encode(message), onSent });
+    this.#send({ kind: "message", fragments: this.#options.encode(message), onSent });
     this.#isBackpressured = this.#sendQueue.length >= queuedFramesMax;
     return !this.#isBackpressured;
   }
@@ -232,7 +232,7 @@ export class CallEnd<Out, In> implements ServedDuplex<Out, In>, AnyCallEnd {
     switch (frame.kind) {
       case "message": {
         onConsumed(bytesOf(frame));
-        const bytes = concatPieces(frame.pieces);
+        const bytes = concatFragments(frame.fragments);
         frame.onSent?.();
         if (this.isServer ? !this.#isWriteClosed : !this.#ended) this.#receive(bytes);
         break;
@@ -281,14 +281,14 @@ export function goneSignal(end: { onGone(listener: () => void): void }): CancelS
 }
 
 function bytesOf(frame: Frame): number {
-  return frame.kind === "message" ? frame.pieces.reduce((sum, { byteLength }) => sum + byteLength, 0) : 0;
+  return frame.kind === "message" ? frame.fragments.reduce((sum, { byteLength }) => sum + byteLength, 0) : 0;
 }
 
 /**
- * Copies the pieces only on delivery, so that a sender that reuses its buffer too early visibly corrupts the message.
+ * Copies the fragments only on delivery, so a sender that reuses its buffer too early visibly corrupts the message.
  */
-function concatPieces(pieces: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat(pieces);
+function concatFragments(fragments: readonly Uint8Array[]): Uint8Array {
+  return Buffer.concat(fragments);
 }
 
 /** Converts a handler's exception to the error that the caller receives. Unexpected exceptions lose their details. */

@@ -1,9 +1,9 @@
 /**
- * Models appends as register writes. An append writes the content it found plus its piece, on condition that this
+ * Models appends as register writes. An append writes the content it found plus its fragment, on condition that this
  * content is still current. Later reads, or their etags, reveal which content that was. A lost, duplicated or misplaced
- * piece therefore shows up as content that no write produced, or as a violated condition.
+ * fragment therefore shows up as content that no write produced, or as a violated condition.
  *
- * A content's name is the ids of its pieces, joined with `+`.
+ * A content's name is the ids of its fragments, joined with `+`.
  */
 import type { Operation } from "@quorumfs/workload-generator";
 import type { Contents } from "./contents.js";
@@ -35,24 +35,24 @@ export function asWrites(history: {
 }
 
 function asWrite(append: Append, names: ReadonlySet<string>, contents: Contents): Operation {
-  const { file, client, startedAt, endedAt, piece, outcome } = append;
+  const { file, client, startedAt, endedAt, fragment, outcome } = append;
   const base = { kind: "write", file, client, startedAt, endedAt } as const;
-  const resultName = outcome.kind === "done" ? nameOfEtag(contents, outcome.etag) : nameUpToPiece(piece, names);
+  const resultName = outcome.kind === "done" ? nameOfEtag(contents, outcome.etag) : nameUpToFragment(fragment, names);
   const writeOutcome =
     outcome.kind === "done" ? ({ kind: "done", version: outcome.version } as const) : { kind: outcome.kind };
-  // The piece was never read, so the append may or may not have happened.
-  if (resultName === undefined) return { ...base, value: `unseen+${piece}`, outcome: writeOutcome };
-  const previousName = resultName.slice(0, -`+${piece}`.length);
+  // The fragment was never read, so the append may or may not have happened.
+  if (resultName === undefined) return { ...base, value: `unseen+${fragment}`, outcome: writeOutcome };
+  const previousName = resultName.slice(0, -`+${fragment}`.length);
   const condition =
-    resultName === piece ? ({ kind: "absent" } as const) : ({ kind: "value", value: previousName } as const);
+    resultName === fragment ? ({ kind: "absent" } as const) : ({ kind: "value", value: previousName } as const);
   return { ...base, value: resultName, condition, outcome: writeOutcome };
 }
 
-/** Finds a content that contains `piece`, and returns its prefix up to and including that piece. */
-function nameUpToPiece(piece: string, names: ReadonlySet<string>): string | undefined {
+/** Finds a content that contains `fragment`, and returns its prefix up to and including that fragment. */
+function nameUpToFragment(fragment: string, names: ReadonlySet<string>): string | undefined {
   for (const name of names) {
     const ids = name.split("+");
-    const at = ids.indexOf(piece);
+    const at = ids.indexOf(fragment);
     if (at >= 0) return ids.slice(0, at + 1).join("+");
   }
   return undefined;
@@ -105,13 +105,15 @@ function resolveEtags(
   for (const { file, outcome } of appends) if (outcome.kind === "done") addIfUnresolved(file, outcome.etag);
   let resolvedAny = false;
   for (const [file, etags] of unresolvedEtags) {
-    const pieces = appends.filter((append) => append.file === file).map(({ piece }) => piece);
-    let candidateNames = [...(names.get(file) ?? []), ...pieces];
+    const fragments = appends.filter((append) => append.file === file).map(({ fragment }) => fragment);
+    let candidateNames = [...(names.get(file) ?? []), ...fragments];
     for (let added = 0; added < unobservedAppendsMax && etags.size > 0; added += 1) {
       // `contents.append` also records the etag of each candidate, so `nameByEtag` finds those that match.
       candidateNames = candidateNames.flatMap((name) => {
         const ids = name.split("+");
-        return pieces.filter((piece) => !ids.includes(piece)).map((piece) => contents.append(name, piece));
+        return fragments
+          .filter((fragment) => !ids.includes(fragment))
+          .map((fragment) => contents.append(name, fragment));
       });
       for (const etag of etags) if (contents.nameByEtag(etag) !== undefined && etags.delete(etag)) resolvedAny = true;
       if (resolvedAny) break;

@@ -9,21 +9,21 @@ const idBytesMax = 64;
 
 /**
  * Self-describing file contents, so that a reader can tell which writes produced one and whether any byte is wrong. A
- * content is the piece written by a put, followed by those of appends. Its name is the ids of its pieces, joined with
- * `+`.
+ * content is the fragment written by a put, followed by those of appends. Its name is the ids of its fragments, joined
+ * with `+`.
  */
 export class Contents {
-  readonly #pieces = new Map<string, Buffer>();
+  readonly #fragments = new Map<string, Buffer>();
   readonly #etags = new Map<string, string>();
   readonly #nameByEtag = new Map<string, string>();
 
-  /** Creates a unique piece. @param size in bytes; increased if needed to fit the id */
+  /** Creates a unique fragment. @param size in bytes; increased if needed to fit the id */
   make(id: string, size: number): Buffer {
     const line = `${id}|`;
-    const piece = Buffer.alloc(Math.max(line.length, size), line);
-    this.#pieces.set(id, piece);
-    this.#register(id, piece);
-    return piece;
+    const fragment = Buffer.alloc(Math.max(line.length, size), line);
+    this.#fragments.set(id, fragment);
+    this.#register(id, fragment);
+    return fragment;
   }
 
   static largeSize(extraBytes: number, leastBytes = largeBytesMin): number {
@@ -38,7 +38,7 @@ export class Contents {
     return this.#nameByEtag.get(etag);
   }
 
-  /** The name of a content, or undefined if it is not an exact concatenation of known pieces. */
+  /** The name of a content, or undefined if it is not an exact concatenation of known fragments. */
   identify(content: Uint8Array): string | undefined {
     const bytes = Buffer.from(content.buffer, content.byteOffset, content.byteLength);
     const ids: string[] = [];
@@ -48,23 +48,23 @@ export class Contents {
           .subarray(offset, offset + idBytesMax)
           .toString("latin1")
           .split("|")[0] ?? "";
-      const piece = this.#pieces.get(id);
-      if (!piece || !bytes.subarray(offset, offset + piece.length).equals(piece)) return undefined;
+      const fragment = this.#fragments.get(id);
+      if (!fragment || !bytes.subarray(offset, offset + fragment.length).equals(fragment)) return undefined;
       ids.push(id);
-      offset += piece.length;
+      offset += fragment.length;
     }
     const name = ids.join("+");
     if (!this.#etags.has(name)) this.#register(name, bytes);
     return name === "" ? undefined : name;
   }
 
-  /** The name of the content that results from appending a piece. */
+  /** The name of the content that results from appending a fragment. */
   append(name: string, id: string): string {
     const appendedName = `${name}+${id}`;
     if (!this.#etags.has(appendedName)) {
       this.#register(
         appendedName,
-        Buffer.concat(appendedName.split("+").map((pieceId) => this.#pieces.get(pieceId) ?? Buffer.alloc(0))),
+        Buffer.concat(appendedName.split("+").map((fragmentId) => this.#fragments.get(fragmentId) ?? Buffer.alloc(0))),
       );
     }
     return appendedName;

@@ -7,8 +7,8 @@ type Request =
   | { readonly kind: "read"; readonly file: string }
   | { readonly kind: "write"; readonly file: string; readonly value: string; readonly condition?: OperationCondition }
   | { readonly kind: "delete"; readonly file: string }
-  /** Each append has a unique piece. */
-  | { readonly kind: "append"; readonly file: string; readonly piece: string };
+  /** Each append has a unique fragment. */
+  | { readonly kind: "append"; readonly file: string; readonly fragment: string };
 
 /** An operation that has not ended yet. */
 export interface Attempt {
@@ -27,7 +27,7 @@ export interface Append {
   readonly client: string;
   readonly startedAt: number;
   readonly endedAt: number;
-  readonly piece: string;
+  readonly fragment: string;
   readonly outcome: AppendOutcome;
 }
 
@@ -62,8 +62,8 @@ export class History {
   endAppend(attempt: Attempt, outcome: AppendOutcome): void {
     if (attempt.request.kind !== "append" || !this.#openAttempts.delete(attempt)) return;
     const { client, startedAt, request } = attempt;
-    const { file, piece } = request;
-    this.#appends.push({ file, piece, client, startedAt, endedAt: this.#world.nowMs, outcome });
+    const { file, fragment } = request;
+    this.#appends.push({ file, fragment, client, startedAt, endedAt: this.#world.nowMs, outcome });
   }
 
   /** Records a read that is part of another operation, such as a listing. */
@@ -77,7 +77,7 @@ export class History {
     const appends = [...this.#appends];
     for (const { request, client, startedAt } of this.#openAttempts) {
       const unfinished = { client, startedAt, endedAt: Infinity, outcome: { kind: "unknown" } } as const;
-      if (request.kind === "append") appends.push({ ...unfinished, file: request.file, piece: request.piece });
+      if (request.kind === "append") appends.push({ ...unfinished, file: request.file, fragment: request.fragment });
       else operations.push({ ...request, ...unfinished });
     }
     return asWrites({ operations, appends, contents: this.#contents });

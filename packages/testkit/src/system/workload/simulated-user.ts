@@ -276,9 +276,9 @@ export class SimulatedUser {
   async #append(name: string): Promise<void> {
     const { history, contents } = this.#options;
     this.#writes += 1;
-    const piece = `${this.#name}-${this.#writes}`;
-    const content = contents.make(piece, this.#random.below(300));
-    const attempt = history.begin(this.#name, { kind: "append", file: name, piece });
+    const fragment = `${this.#name}-${this.#writes}`;
+    const content = contents.make(fragment, this.#random.below(300));
+    const attempt = history.begin(this.#name, { kind: "append", file: name, fragment });
     try {
       const { file } = await this.#client.append(name, content, { timeoutMs: this.#timeoutMs });
       this.#lastSeen.set(name, { version: file.version, value: contents.nameByEtag(file.etag) });

@@ -9,7 +9,7 @@ export const mutants = [
   ["the coordinator counts all shards", "whatCounts", check, "missingShards.length > 0", "missingShards.length > 1"],
   ["every shard needs a receipt", "receipts", check, ".every(Boolean)", ".some(Boolean)"],
   ["a shard counts only on its holder", "whatCounts", check, "location.node !== node ||", ""],
-  ["a shard counts only for its content", "whatCounts", check, "|| crc32c !== chunk.piece.checksum", ""],
+  ["a shard counts only for its content", "whatCounts", check, "|| crc32c !== chunk.ref.checksum", ""],
   [
     "the gateway waits for all holders",
     "frozenDuringPart",

@@ -10,6 +10,6 @@ export function formOf(upload: { bucket: string; fields: Pairs; content: Buffer 
   const part = (parameters: string) => `--${boundary}\r\nContent-Disposition: form-data; ${parameters}\r\n\r\n`;
   const signed = manner.signature === "none" ? fields : signForm(bucket, fields, manner);
   const start = signed.map(([name, value]) => `${part(`name="${name}"`)}${value}\r\n`).join("");
-  const pieces = [start, part('name="file"; filename="file"'), content, `\r\n--${boundary}--\r\n`];
-  return Buffer.concat(pieces.map((piece) => Buffer.from(piece)));
+  const fragments = [start, part('name="file"; filename="file"'), content, `\r\n--${boundary}--\r\n`];
+  return Buffer.concat(fragments.map((fragment) => Buffer.from(fragment)));
 }

@@ -108,18 +108,18 @@ function signV4(message: Message, { accessKey, time, scope, signingKey }, kind: 
 
 /** Each signature covers the one before it. */
 function inChunks(body: Buffer, kind: Manner["signature"], signature: string, signatureOf): Buffer {
-  const pieces: (string | Buffer)[] = [];
+  const fragments: (string | Buffer)[] = [];
   for (let start = 0, chunk; chunk?.length !== 0; start += chunkBytes) {
     chunk = body.subarray(start, start + chunkBytes);
     signature = signatureOf("-PAYLOAD", signature, hash("sha256", ""), hash("sha256", chunk));
-    pieces.push(chunk.length.toString(16), kind === "trailer" ? "" : `;chunk-signature=${signature}`, "\r\n");
-    if (chunk.length > 0) pieces.push(chunk, "\r\n");
+    fragments.push(chunk.length.toString(16), kind === "trailer" ? "" : `;chunk-signature=${signature}`, "\r\n");
+    if (chunk.length > 0) fragments.push(chunk, "\r\n");
   }
   const trailer = `${trailerName}:${crc32Of(body)}`;
-  if (kind !== "chunks") pieces.push(`${trailer}\r\n`);
+  if (kind !== "chunks") fragments.push(`${trailer}\r\n`);
   if (kind === "chunks and trailer")
-    pieces.push(`x-amz-trailer-signature:${signatureOf("-TRAILER", signature, hash("sha256", `${trailer}\n`))}\r\n`);
-  return Buffer.concat([...pieces, "\r\n"].map((piece) => Buffer.from(piece)));
+    fragments.push(`x-amz-trailer-signature:${signatureOf("-TRAILER", signature, hash("sha256", `${trailer}\n`))}\r\n`);
+  return Buffer.concat([...fragments, "\r\n"].map((fragment) => Buffer.from(fragment)));
 }
 
 function signV2(
