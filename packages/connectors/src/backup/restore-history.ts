@@ -2,6 +2,8 @@
  * Decides which of a file's saved versions to write, and judges what the file will lack. A history is written again,
  * oldest version first. A file that has other versions in the cluster gets at most the current one, since older ones
  * cannot be inserted.
+ *
+ * `history/` cannot line these versions up. It goes by times and ids, and a restored version may get new ones.
  */
 import { type CopyPart, countText, hasEnvelope, numberOfVersionId } from "@quorumfs/core";
 import type { Entry } from "./format.js";

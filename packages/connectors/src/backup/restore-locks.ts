@@ -1,7 +1,7 @@
 /** The locks that restored versions get. */
 import type { FileLock } from "@quorumfs/client";
-import { dayMs, missingLock, retentionMsMax } from "@quorumfs/core";
-import { clockLeewayMs } from "../history/version.js";
+import { dayMs, missingLock } from "@quorumfs/core";
+import { latestRetentionEndMs } from "../history/version.js";
 import { dateOf } from "./adapters/host.js";
 import type { Entry } from "./format.js";
 import type { ListedFile } from "./listing.js";
@@ -14,7 +14,7 @@ import type { BackupRun } from "./run.js";
  */
 export function lockOf({ retention, legalHold }: Entry, { clock, call }: BackupRun): Partial<FileLock> | undefined {
   const savedRetention = retention && { mode: retention.mode, until: dateOf(retention.until) };
-  const latestMs = clock.wallMs() + retentionMsMax - clockLeewayMs;
+  const latestMs = latestRetentionEndMs(clock.wallMs());
   if (savedRetention && savedRetention.until.getTime() > latestMs) savedRetention.until.setTime(latestMs);
   const isRetained = savedRetention !== undefined && savedRetention.until.getTime() > clock.wallMs() + call.timeoutMs;
   return isRetained || legalHold

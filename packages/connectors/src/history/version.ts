@@ -10,8 +10,7 @@ import {
   counterOfVersionId,
   numberOfVersionId,
 } from "@quorumfs/core";
-import { storedTagsOf } from "@quorumfs/platform";
-import { systemClock } from "@quorumfs/platform";
+import { storedTagsOf, systemClock } from "@quorumfs/platform";
 import type { History } from "./history.js";
 
 interface Version {
@@ -129,12 +128,12 @@ export function sortedTags(text: string | undefined): string {
 }
 
 /** How far the clocks of the DataNodes may be behind ours. */
-export const clockLeewayMs = 3_600_000;
+const clockLeewayMs = 3_600_000;
 const yearMs = retentionMsMax / 100;
 
 /** The latest end of a retention that the cluster accepts. A later one, which stands for "forever", gets this end. */
-export function latestRetentionEndMs(): number {
-  return systemClock().wallMs() + retentionMsMax - clockLeewayMs;
+export function latestRetentionEndMs(wallMs = systemClock().wallMs()): number {
+  return wallMs + retentionMsMax - clockLeewayMs;
 }
 
 export function isRetainedTooLong({ retention }: VersionLock): boolean {
