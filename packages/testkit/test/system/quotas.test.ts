@@ -225,12 +225,25 @@ test.each([1, 2, 3, 4])("concurrent writers exceed a quota by at most one percen
   }),
 );
 
-test("without a SuperNode, each DataNode admits the room that it knew of, and the count resumes afterwards", () =>
+test("once the SuperNode has been gone for a minute, a bucket whose files come and go takes all writes", () =>
+  play({ nodes: 1, replicas: 1 }, async (bed) => {
+    const put = await createCapped(bed, 1000);
+    await bed.cluster.superNode.stop();
+    await put("a", 600);
+    await bed.world.sleep(65_000);
+    for (let round = 0; round < 5; round += 1) {
+      await bed.fs.delete("capped/a");
+      await put("a", 600);
+    }
+    await expect(put("b", 1001)).rejects.toMatchObject(refusal);
+  }));
+
+test("at first, without a SuperNode, each DataNode admits the room that it knew of, and the count resumes afterwards", () =>
   play(threeNodes, async (bed) => {
     const put = await createCapped(bed, 1000);
     await bed.cluster.superNode.stop();
     const outcomes = [];
-    for (let index = 0; index < 5; index += 1) outcomes.push(...(await Promise.allSettled([put(index, 600)])));
+    for (let index = 0; index < 4; index += 1) outcomes.push(...(await Promise.allSettled([put(index, 600)])));
     const stored = outcomes.flatMap(({ status }, index) => (status === "fulfilled" ? index : []));
     expect(stored).toEqual([0, 1, 2]);
     await bed.cluster.superNode.start();

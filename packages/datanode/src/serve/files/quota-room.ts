@@ -9,6 +9,9 @@ import type { ClusterStore } from "../../cluster/cluster-store.js";
 /** While no leader answers, this is how soon the node notices that one does again. */
 const retryMs = 2000;
 
+/** Outlasts a takeover or a restart. Later, what the node last knew says nothing, since it does not see what is freed. */
+const knownRoomMsMax = 60_000;
+
 export interface QuotaRoomOptions {
   readonly ask: (request: Omit<ClaimQuotaRequest, "nodeId">) => Promise<ClaimQuotaResponse>;
   readonly store: Pick<ClusterStore, "view">;
@@ -72,6 +75,8 @@ class QuotaShare {
   readonly #waiting: Waiting[] = [];
   #isCalling = false;
   #isRetryDue = false;
+  /** Undefined while the leader answers. */
+  #aloneSinceMs: number | undefined;
 
   constructor(name: string, options: QuotaRoomOptions, closing: CancelSource) {
     this.#name = name;
@@ -120,6 +125,7 @@ class QuotaShare {
       .catch((thrown: unknown) => QuorumError.from(thrown));
     this.#isCalling = false;
     if (answer instanceof QuorumError) return this.#decideAlone([...claims, ...this.#waiting.splice(0)], answer);
+    this.#aloneSinceMs = undefined;
     this.#spentBytes -= reported.spentBytes;
     this.#ended.spentBytes -= reported.spentBytes;
     this.#ended.grantedBytes -= reported.grantedBytes;
@@ -140,10 +146,13 @@ class QuotaShare {
     };
   }
 
-  /** Files are served without a SuperNode. Until one answers again, all the room that was left is the allowance. */
+  /** Files are served without a SuperNode. At first, all the room that was left is the allowance, and then there is no limit. */
   #decideAlone(claims: readonly Waiting[], cause: QuorumError): void {
+    const nowMs = this.#options.clock.nowMs();
+    this.#aloneSinceMs ??= nowMs;
     // A leader of 0.9.0 keeps no account, and only says when the bucket is full.
-    this.#allowanceBytes = cause.code === "unimplemented" ? Infinity : this.#quotaBytes - this.#usedBytes;
+    const knowsRoom = cause.code !== "unimplemented" && nowMs - this.#aloneSinceMs < knownRoomMsMax;
+    this.#allowanceBytes = knowsRoom ? this.#quotaBytes - this.#usedBytes : Infinity;
     const message = `cannot tell whether this write fits into the quota of bucket ${this.#name}: ${cause.message}`;
     for (const claim of claims) {
       const end = this.trySpend(claim);
