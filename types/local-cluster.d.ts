@@ -520,6 +520,9 @@ interface ReencryptionOptions {
     sharersOf?(place: string): readonly string[];
     /** Resolves once the links have been compared with the files. */
     readonly linksChecked?: Promise<void>;
+    readonly room?: {
+      readonly isReserveInUse: boolean;
+    };
   };
   readonly jobs: Jobs;
   readonly clock: Clock;

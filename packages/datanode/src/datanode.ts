@@ -97,6 +97,8 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
   const sync = () => maintain.syncStatus;
   const hasCaughtUp = () => maintain.catchUp.hasCaughtUp;
   const parts = config.processesOnVolume ?? config.processes;
+  /** Only the leader knows of those that were started separately. */
+  let nodesOnVolume = parts;
   const shareOfVolume = (volumeBytes: number) => Math.floor(volumeBytes / parts);
   const dataVolume = options.hasMetadataDirectory ? options.content : options.disk;
   const fetchNewerLayout = async () => cluster.follow();
@@ -205,7 +207,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
     leaseMs: config.uploadLeaseMs,
     retireAfterMs: config.retireAfterMs,
     fullBelow: config.fullBelow,
-    nodesOnVolume: parts,
+    nodesOnVolume: () => nodesOnVolume,
     linksCopies: config.linksCopies,
     ...ports,
   });
@@ -372,7 +374,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       load: () => {
         const sample = serve.loadMeter.sample();
         const volumes = options.hasMetadataDirectory ? withMetadataApart(sample, options.content) : sample;
-        const load = withReserveUsed(volumes, { fullBelow: config.fullBelow, copiesBytes: chunks.room.copiesBytes });
+        const load = withReserveUsed(volumes, chunks.room);
         return {
           ...load,
           auditHandover: handover?.status ?? { isOwed: false, obstacle: "" },
@@ -388,6 +390,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       events,
       metricsAddress: options.metricsAddress ?? "",
       synced: () => maintain.takeover.synced(),
+      onNodesOnVolume: (nodes) => (nodesOnVolume = Math.max(parts, nodes)),
       onLoads: ({ nodes, inSync }) => {
         vote.links.full.noteLoads(nodes);
         maintain.quarantine.noteInSync(inSync?.ranges ?? []);

@@ -26,6 +26,8 @@ export interface HeartbeatsOptions {
   readonly synced: () => readonly PartitionSync[];
   /** Called when the SuperNode answers a heartbeat. */
   readonly onAnswered: () => void;
+  /** Called with the number of DataNodes that the leader knows on this node's volume. */
+  readonly onNodesOnVolume: (nodes: number) => void;
 }
 
 /**
@@ -106,7 +108,8 @@ export class Heartbeats {
         send();
       };
       this.#isOpen = true;
-      stream.onMessage(({ eventsThrough, mayRest: isAllowed = false }) => {
+      stream.onMessage(({ eventsThrough, mayRest: isAllowed = false, nodesOnVolume }) => {
+        if (nodesOnVolume !== undefined) this.#options.onNodesOnVolume(nodesOnVolume);
         setMayRest(isAllowed);
         isAnswered = true;
         onAnswered();

@@ -39,7 +39,7 @@ const restoredMessage =
 
 export interface MembershipOptions
   extends
-    Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers" | "access">,
+    Pick<HeartbeatsOptions, "load" | "activity" | "synced" | "diskFault" | "peers" | "access" | "onNodesOnVolume">,
     Pick<ClusterWatchOptions, "onLoads">,
     Pick<RefusalsOptions, "onRefused" | "onLeft" | "mayForgive" | "peersGoneBack" | "witnessWaitMs"> {
   /** Whether this run began with a forgiven store. */

@@ -17,11 +17,10 @@ interface SpaceRouteOptions {
   readonly store: ClusterStore;
   readonly chunks: ChunkStore;
   readonly digests: Digests;
-  readonly fullBelow: number;
 }
 
 /** MaintenanceService: GetSpace. The caller puts the answers of all nodes together. */
-export function spaceRoute({ measureVolumes, store, chunks, digests, fullBelow }: SpaceRouteOptions): Route {
+export function spaceRoute({ measureVolumes, store, chunks, digests }: SpaceRouteOptions): Route {
   return unaryRoute(MaintenanceServiceService.getSpace, async () => {
     if (!measureVolumes) {
       throw new QuorumError({ code: "unavailable", message: "this DataNode cannot measure its volumes" });
@@ -38,7 +37,7 @@ export function spaceRoute({ measureVolumes, store, chunks, digests, fullBelow }
     const content = {
       chunkVolume,
       recordVolume,
-      reserve: fullBelow,
+      reserve: chunks.room.reserveFraction,
       quarantineBytes: chunks.quarantine.usage.bytes,
       copiesBytes: chunks.room.sharedBytes,
       overbookedBytes: chunks.room.overbookedBytes,

@@ -2,7 +2,7 @@
 import { pause, QuorumError, type Route, unaryRoute, within } from "@quorumfs/core";
 import { type Bucket, type ClaimQuotaRequest, type ClaimQuotaResponse, ClusterServiceService } from "@quorumfs/proto";
 import { allowanceOf } from "./quota-ledger.js";
-import { applyQuota, type QuotasOptions } from "./quotas.js";
+import { measureForLedger, type QuotasOptions } from "./quotas.js";
 
 /** After this, a claim is decided by what is known. Shorter than the DataNodes' timeout. */
 const waitMs = 2000;
@@ -63,7 +63,7 @@ export class QuotaClaims {
       const measuring = Promise.resolve(this.#pauses.get(id)).then(async () => {
         this.#upcoming.delete(id);
         const beganMs = clock.nowMs();
-        await applyQuota(bucket, this.#options);
+        await measureForLedger(bucket, this.#options);
         return clock.nowMs() - beganMs;
       });
       const pausing = measuring.then(async (elapsedMs) => {

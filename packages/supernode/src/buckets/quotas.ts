@@ -2,7 +2,7 @@
  * Measures the buckets that have a quota, and publishes whether they are full. Only buckets that have changed are measured
  * again, so an idle cluster pays one call to each DataNode, however many quotas it has.
  */
-import { type Clock, formatBytes, type Log, pause, QuorumError, type Semaphore } from "@quorumfs/core";
+import { type Clock, formatBytes, type Log, noop, pause, QuorumError, type Semaphore } from "@quorumfs/core";
 import type { Bucket } from "@quorumfs/proto";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { Notice } from "../events/event-log.js";
@@ -76,11 +76,24 @@ async function beginMeasuring(buckets: readonly Bucket[], options: QuotasOptions
   };
 }
 
+/**
+ * Measures for the ledger alone. It does not call the bucket full: a move may fill it for a moment, and the writes that
+ * follow would be refused until the next round. Never throws; the next round reports a failure that lasts.
+ */
+export async function measureForLedger(bucket: Bucket, options: QuotasOptions): Promise<void> {
+  await measureOne(bucket, options).catch(noop);
+}
+
+async function measureOne(bucket: Bucket, options: QuotasOptions): ReturnType<Measure> {
+  const measure = await beginMeasuring([bucket], options);
+  return await measure(bucket);
+}
+
 /** Never throws. @returns undefined after a failure; the bucket then stays as it is until the next measurement */
 export async function applyQuota(
   measuredBucket: Bucket,
   options: QuotasOptions,
-  measure: Measure = async (bucket) => (await beginMeasuring([bucket], options))(bucket),
+  measure: Measure = (bucket) => measureOne(bucket, options),
 ): Promise<BucketTotals | undefined> {
   const { state, changes, stopping, notice, log } = options;
   if (stopping.aborted) return undefined;

@@ -139,13 +139,21 @@ export class Heartbeats {
     let isWritable = true;
     let mayRest = false;
     let isResting = false;
+    let nodesOnVolume: number | undefined;
+    const nodesBeside = (node: NodeId) => state.loadOf(node)?.volume?.parts;
     let cancelCheck: CancelTimer | undefined;
     const reply = (node: NodeId, incarnation: number): void => {
       // Drop the reply under back-pressure: the next one supersedes it.
       if (!isWritable) return;
       mayRest = clock.pace?.isResting ?? false;
       const eventsThrough = events.through(node, incarnation);
-      isWritable = stream.write({ revision: state.revision, eventsThrough, mayRest: mayRest || undefined });
+      nodesOnVolume = nodesBeside(node);
+      isWritable = stream.write({
+        revision: state.revision,
+        eventsThrough,
+        mayRest: mayRest || undefined,
+        nodesOnVolume,
+      });
     };
     /** Tells the node when this process begins to rest, and as soon as it stops. */
     const followRest = (node: NodeId, incarnation: number): void => {
@@ -172,7 +180,7 @@ export class Heartbeats {
       // The timer that was set during the rest would be late.
       if (isResting) this.#scheduleTick();
       isResting = beat.restMs !== undefined;
-      if (!beat.needsNoReply) reply(node, beat.incarnation);
+      if (!beat.needsNoReply || nodesOnVolume !== nodesBeside(node)) reply(node, beat.incarnation);
       followRest(node, beat.incarnation);
       // Acknowledge events as soon as they are durable, since a node that is stopping sends no further heartbeat.
       void events.take(node, beat.incarnation, beat.events)?.then(() => reply(node, beat.incarnation));

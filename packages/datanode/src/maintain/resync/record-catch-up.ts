@@ -121,7 +121,7 @@ export class RecordCatchUp {
       if (this.#isHeld(record)) return "held";
       // As in a vote, a manifest may use the reserve. Its chunks may be the very ones that have filled the disk.
       const fitsReserve = () => record.isTombstone || (record.size > inlineBytesMax && !chunks.room.isReserveSpent);
-      if (chunks.room.isFull && !fitsReserve()) return "full";
+      if (chunks.room.lacksRoomFor(record.size) && !fitsReserve()) return "full";
       return (await this.#copy(source, record)) ?? (await this.#settle(record, signal));
     } catch (thrown) {
       const { code, message: reason } = QuorumError.from(thrown);

@@ -6,6 +6,7 @@ import { type Clock, type Log, QuorumError } from "@quorumfs/core";
 import type { KeyRing, Rewritable } from "@quorumfs/storage";
 import type { Jobs } from "../../jobs/jobs.js";
 import type { StoreMeter } from "../../observe/store-meter.js";
+import { storageFullError } from "../../store/chunks/disk-space.js";
 
 /** Encrypts a TiB in nine hours, using a twentieth of a core and of the disk's time. */
 const bytesPerSecond = 32 * 1024 * 1024;
@@ -28,6 +29,7 @@ export interface ReencryptionOptions {
     sharersOf?(place: string): readonly string[];
     /** Resolves once the links have been compared with the files. */
     readonly linksChecked?: Promise<void>;
+    readonly room?: { readonly isReserveInUse: boolean };
   };
   readonly jobs: Jobs;
   readonly clock: Clock;
@@ -74,6 +76,9 @@ export function startReencryption(options: ReencryptionOptions): void {
   async function encrypt(what: "records" | "chunks", signal: AbortSignal): Promise<boolean> {
     let first: { readonly share: number; readonly bytes: number } | undefined;
     while (!signal.aborted) {
+      // The records check for themselves that all of them fit, since a store that is half copied frees nothing.
+      if (what === "chunks" && node.room?.isReserveInUse)
+        throw storageFullError("the disk is nearly full, and lacks room to encrypt its chunks");
       // Undefined once nothing is left; otherwise `share` is the fraction of the store that is done.
       const step = await options[what].rewriteSome((place) => node.sharersOf?.(place) ?? []);
       if (signal.aborted) return false;

@@ -60,10 +60,10 @@ export function withMetadataApart(load: Load, content: Pick<ContentFiles, "space
 /** Counts the reserve and the room for copies as used, so that what is free is what new content may take, as in `df`. */
 export function withReserveUsed(
   load: Load,
-  { fullBelow, copiesBytes }: { readonly fullBelow: number; readonly copiesBytes: number },
+  { reserveFraction, copiesBytes }: { readonly reserveFraction: number; readonly copiesBytes: number },
 ): Load {
   const beyondReserve = ({ usedBytes, freeBytes }: MetadataSpace, extraBytes = 0): MetadataSpace => {
-    const reserveBytes = Math.min(freeBytes, Math.round((usedBytes + freeBytes) * fullBelow) + extraBytes);
+    const reserveBytes = Math.min(freeBytes, Math.round((usedBytes + freeBytes) * reserveFraction) + extraBytes);
     return { usedBytes: usedBytes + reserveBytes, freeBytes: freeBytes - reserveBytes };
   };
   const disk = beyondReserve({ usedBytes: load.diskUsedBytes, freeBytes: load.diskFreeBytes }, copiesBytes);

@@ -63,8 +63,8 @@ export interface ChunkStoreOptions {
   readonly retireAfterMs: number;
   /** New content is refused when less than this fraction of the volume is free. */
   readonly fullBelow: number;
-  /** The DataNodes of this machine that use the volume; 1 by default. */
-  readonly nodesOnVolume?: number;
+  /** The DataNodes that use the volume; 1 by default. */
+  readonly nodesOnVolume?: () => number;
   /** Whether `ChunkStore.link` may make links. */
   readonly linksCopies?: boolean;
   /** Called when the disk can no longer be trusted: nothing more is acknowledged, and the process must exit. */
@@ -105,9 +105,10 @@ export function createChunkParts(options: ChunkStoreOptions, { owesInventory, ch
   const reader: ChunkReader = new ChunkReader({ index, files, damage, cache, onUse, adopt });
   const diskSpace: DiskSpace = new DiskSpace({
     ...options,
-    nodesOnVolume: options.nodesOnVolume ?? 1,
+    nodesOnVolume: options.nodesOnVolume ?? (() => 1),
     expectsKeep: options.expectsKeep ?? (() => false),
     sharedBytes: () => index.totals.sharedBytes,
+    storedBytes: () => index.totals.bytes,
     reaper: () => reaper,
   });
   const validityMs = receiptValidityMs(options);

@@ -40,6 +40,12 @@ const pollMs = 50;
 /** Upper bound on the size of a chunk's file: the footer is smaller than a block. */
 const chunkFileBytesMax = chunkBytesMax + blockBytes;
 
+/**
+ * The same content never takes quite the same space twice: rows, directories and logs differ. So new content stops this
+ * part of what is stored before the reserve, and a new drive gets all of it. On small disks, the largest chunk is more.
+ */
+const marginFraction = 0.005;
+
 /** Why background work stays owed. */
 export const lacksRoomText = "the disk is nearly full, and lacks room for a chunk that belongs on it";
 
@@ -52,7 +58,7 @@ export interface Amount {
 /** A write that needs room. Its purpose decides how much must be free. */
 export interface Demand {
   /**
-   * - `new`: a client's content. The largest chunk must fit.
+   * - `new`: a client's content. The largest chunk must fit, and the margin must stay.
    * - `link`: the same, for a chunk that shares the bytes of another.
    * - `owed`: content that the cluster has accepted. Only the piece itself must fit, or the last ones never would.
    * - `repair`: the same, but the chunk counts already, so it may take the room that is reserved for copies.
@@ -72,8 +78,10 @@ export interface DiskSpaceOptions {
   readonly fullBelow: number;
   /** How much more the chunks would take if none shared its bytes. */
   readonly sharedBytes: () => number;
-  /** The DataNodes of this machine that use the volume. They get the same load, so each assumes its copies in all. */
-  readonly nodesOnVolume: number;
+  /** The full size of all chunks. */
+  readonly storedBytes: () => number;
+  /** The DataNodes that use the volume. They get the same load, so each assumes that all store what it does. */
+  readonly nodesOnVolume: () => number;
   /** Whether a KEEP is about to retire chunks. */
   readonly expectsKeep: () => boolean;
   readonly reaper: () => { readonly freeable: Amount; hurry(): void };
@@ -99,8 +107,9 @@ export class DiskSpace {
   #closedBy: QuorumError | undefined;
   #refusals = 0;
   #sampledAtMs = -Infinity;
-  /** Free bytes beyond the reserve and the room for copies; negative once those are in use. */
+  /** Free bytes beyond the reserve, the margin and the room for copies; negative once those are in use. */
   #spareBytes = Infinity;
+  #marginBytes = 0;
   #spareInodes = Infinity;
   #totalBytes = 0;
   #reserveInodes = 0;
@@ -118,9 +127,9 @@ export class DiskSpace {
     this.#sample();
     if (this.#fitsChunk(this.#reusableBytes)) return false;
     // Small files do not wait, so they may borrow only half of the reserve.
-    if (this.#spareBytes < -this.#halfReserveBytes) return true;
+    if (this.#spareBytes + this.#lentBytes < -this.#halfReserveBytes) return true;
     const { bytes, inodes } = this.#options.reaper().freeable;
-    return !this.#fitsChunk(this.#reusableBytes + bytes, inodes);
+    return !this.#fitsChunk(this.#reusableBytes + Math.max(bytes, this.#lentBytes), inodes);
   }
 
   /** How much more this node's chunks would take if none shared its bytes. */
@@ -130,14 +139,25 @@ export class DiskSpace {
 
   /** The free bytes of the volume that are reserved for copies. */
   get copiesBytes(): number {
-    return this.#options.sharedBytes() * this.#options.nodesOnVolume;
+    return this.#options.sharedBytes() * this.#options.nodesOnVolume();
+  }
+
+  /** The part of the volume that new content leaves free: the reserve and the margin. */
+  get reserveFraction(): number {
+    this.#sample();
+    return this.#options.fullBelow + this.#marginBytes / Math.max(1, this.#totalBytes);
+  }
+
+  /** Whether less than the reserve is really free. */
+  get isReserveInUse(): boolean {
+    return !this.#hasRoom({ purpose: "repair", bytes: 0 });
   }
 
   /** If the copies would not fit with bytes of their own: how much this node must lose to take new content. Else 0. */
   get overbookedBytes(): number {
     this.#sample();
     if (this.copiesBytes === 0 || this.#spareBytes >= 0 || !this.isFull) return 0;
-    return Math.ceil((chunkFileBytesMax - this.#spareBytes) / this.#options.nodesOnVolume);
+    return Math.ceil((chunkFileBytesMax - this.#spareBytes) / this.#options.nodesOnVolume());
   }
 
   /** The final refusal of new content. */
@@ -207,13 +227,13 @@ export class DiskSpace {
     switch (purpose) {
       case "new":
       case "link":
-        return this.#fitsChunk(0);
+        return this.#fitsChunk(this.#lentBytes);
       case "owed":
-        return !this.#isRecordVolumeFull && this.#fitsVolume(bytes, 0);
+        return !this.#isRecordVolumeFull && this.#fitsVolume(bytes - this.#marginBytes, 0);
       case "repair":
-        return this.#fitsVolume(bytes - this.copiesBytes, 0);
+        return this.#fitsVolume(bytes - this.#marginBytes - this.copiesBytes, 0);
       case "shrinking":
-        return this.#fitsVolume(bytes - this.#halfReserveBytes, this.#reserveInodes / 2);
+        return this.#fitsVolume(bytes - this.#marginBytes - this.#halfReserveBytes, this.#reserveInodes / 2);
     }
   }
 
@@ -255,7 +275,7 @@ export class DiskSpace {
   /** @returns a function to call when the data is written or abandoned; undefined if there is no room now */
   tryReserve(demand: Demand): (() => void) | undefined {
     if (!this.#hasRoom(demand)) return undefined;
-    const bytes = demand.bytes * (demand.purpose === "link" ? this.#options.nodesOnVolume : 1);
+    const bytes = demand.bytes * (demand.purpose === "link" ? this.#options.nodesOnVolume() : 1);
     this.#reservedBytes += bytes;
     this.#reservedInodes += 1;
     let isReserved = true;
@@ -268,6 +288,15 @@ export class DiskSpace {
       this.#spareInodes -= 1;
       if (this.#spareBytes < exactBelowBytes || this.#spareInodes < 1) this.#sampledAtMs = -Infinity;
     };
+  }
+
+  /**
+   * The room for copies is empty. As much of it as retired chunks are about to give back can be used now, so that the
+   * next file of a move need not wait for the source of the last.
+   */
+  get #lentBytes(): number {
+    const { reaper, nodesOnVolume } = this.#options;
+    return Math.min(this.copiesBytes, reaper().freeable.bytes * nodesOnVolume());
   }
 
   get #halfReserveBytes(): number {
@@ -284,13 +313,14 @@ export class DiskSpace {
   }
 
   #sample(): void {
-    const { files, disk, clock } = this.#options;
+    const { files, disk, clock, storedBytes, nodesOnVolume } = this.#options;
     const nowMs = clock.nowMs();
     if (nowMs - this.#sampledAtMs < sampleMs) return;
     this.#sampledAtMs = nowMs;
     const space = files.space();
     this.#totalBytes = space.totalBytes;
-    this.#spareBytes = this.#spareBytesOf(space) - this.copiesBytes;
+    this.#marginBytes = Math.max(0, storedBytes() * nodesOnVolume() * marginFraction - chunkFileBytesMax);
+    this.#spareBytes = this.#spareBytesOf(space) - this.copiesBytes - this.#marginBytes;
     const { inodes = { free: Infinity, total: 0 } } = space;
     this.#reserveInodes = Math.min(reserveInodesMax, inodes.total * this.#options.fullBelow);
     this.#spareInodes = inodes.free - this.#reserveInodes;

@@ -42,7 +42,8 @@ class Subject {
   readonly settled: string[] = [];
   readonly damaged: string[] = [];
   readonly stop = new AbortController();
-  isFull = false;
+  roomBytes = Infinity;
+  readonly lacksRoomFor = (bytes: number) => bytes >= this.roomBytes;
   isReserveSpent = false;
   inFlightMax = 0;
   #inFlight = 0;
@@ -200,7 +201,7 @@ describe("a missing record", () => {
 test("a node with a full disk fetches no content, but still applies deletes", async () => {
   const subject = new Subject();
   await ask(subject.replica, "b", accept(1));
-  subject.isFull = true;
+  subject.roomBytes = 0;
   const result = await subject.fetch(
     subject.has("a", ballot(7), valueOf(7)),
     subject.has("b", ballot(2), tombstoneOf(2)),
@@ -209,10 +210,17 @@ test("a node with a full disk fetches no content, but still applies deletes", as
   expect(subject.asked).toEqual(["b"]);
 });
 
+test("a record needs room only for itself, so that a new drive gets the last ones", async () => {
+  const subject = new Subject();
+  subject.roomBytes = 1000;
+  const record = (path: string, size: number) => ({ ...subject.has(path, ballot(7), valueOf(7)), size });
+  expect(await subject.fetch(record("a", 100), record("b", 2000))).toMatchObject({ held: 1, leftOut: 1 });
+});
+
 test("a node with a full disk fetches the records of large files, until its reserve is spent", async () => {
   const subject = new Subject();
   const large = (path: string) => ({ ...subject.has(path, ballot(7), valueOf(7)), size: 2 ** 20 });
-  subject.isFull = true;
+  subject.roomBytes = 0;
   expect(await subject.fetch(large("a"))).toMatchObject({ held: 1, leftOut: 0 });
   subject.isReserveSpent = true;
   expect(await subject.fetch(large("b"))).toMatchObject({ held: 0, leftOut: 1 });

@@ -54,6 +54,19 @@ test("encrypts older records, then chunks, at 32 MiB a second, and retries after
   await jobs.close();
 });
 
+test("no chunk is rewritten while the disk's reserve is in use", async () => {
+  const clock = new VirtualClock();
+  const [chunks, ring, room] = [storeOf(2), keyRing(), { isReserveInUse: true }];
+  const stores = { records: storeOf(0), chunks, keyRing: ring, meter: new StoreMeter() };
+  startReencryption({ ...stores, ...portsOf(clock), node: { lostChunks: 0, room } });
+  await clock.advance(10_000);
+  expect([chunks.done, ring.completed]).toEqual([0, 0]);
+  room.isReserveInUse = false;
+  await clock.advance(120_000);
+  expect([chunks.done, ring.completed]).toEqual([2, 1]);
+  await jobs.close();
+});
+
 test("a node closed during re-encryption keeps the keys that it still needs", async () => {
   const clock = new VirtualClock();
   const ring = keyRing();

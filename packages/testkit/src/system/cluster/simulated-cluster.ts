@@ -52,6 +52,8 @@ export class SimulatedCluster {
   readonly spares = new Map<Machine, Pick<Parameters<typeof startDataNode>[0], "spareDirectory">>();
   /** Another origin makes a DataNode take its files for a copy. */
   readonly origins = new Map<Machine, string>();
+  /** Makes the DataNodes say that they share a volume, from their next start on. */
+  volumeId: string | undefined;
   /** Of the SuperNode that has started last. */
   superNodeMetrics = new Metrics();
   readonly #options: ClusterOptions;
@@ -104,6 +106,7 @@ export class SimulatedCluster {
           disk: new SimulatedDisk({ volume, process }),
           storeOrigin: this.origins.get(machine) ?? "",
           ...this.spares.get(machine),
+          ...(this.volumeId !== undefined && { volumeId: this.volumeId }),
           content: new SimulatedContentFiles({ volume, process }),
           clock: this.#clockOf(process),
           random: process.random,

@@ -60,6 +60,21 @@ function assertKeepsReserve({ volumes }): void {
   for (const volume of volumes) assert(volume.usedBytes() <= 0.95 * volume.totalBytes, "the reserve is in use");
 }
 
+/** Fills `box/a/`. @returns moves all its files at once, as `mv -r` does */
+async function folderOf({ fs, world }, { files, bytes }) {
+  const names = Array.from({ length: files }, (_, at) => at);
+  for (const name of names) await fs.put(`box/a/${name}`, contentOf(name, bytes));
+  await world.sleep(2000);
+  return (from: string, to: string) => {
+    const budget = new MoveBudget((options) => fs.status(options));
+    const move = async (name: number) => {
+      await fs.copy(`box/${from}/${name}`, `box/${to}/${name}`);
+      await fs.delete(`box/${from}/${name}`);
+    };
+    return Promise.all(names.map((name) => budget.run(bytes, () => move(name))));
+  };
+}
+
 async function assertOwedForRoom(it, node: number): Promise<void> {
   const { sync } = await it.load(node);
   assert.notEqual(sync.state, "in_sync");
@@ -118,6 +133,17 @@ export const stories = {
     async (it) => assert.equal(await it.copies(40), 10),
     { nodes: 1, dataNode: { processesOnVolume: 2 } },
   ),
+
+  "DataNodes that were started separately learn of each other": story(async (it) => {
+    it.cluster.volumeId = "shared";
+    for (const node of [1, 2, 3]) {
+      await it.kill(node);
+      await it.restart(node);
+    }
+    await it.untilInSync();
+    await it.copies(3);
+    for (const node of [1, 2, 3]) assert.equal(Math.round(((await it.load(node)).diskUsedBytes * 3) / mib), 8);
+  }),
 
   "a new drive gets the last chunks, although it is too full for new ones": story(async (it) => {
     await it.copies(20);
@@ -196,20 +222,25 @@ export const stories = {
     { dataNode: { fullBelow: 0.49 } },
   ),
 
-  "a folder is moved on a disk that is 80 % full": story(
+  "a folder is moved on a disk that is 80 % full, without waiting for the sources to be freed": story(
     async (it) => {
       await it.resize(60 * mib);
-      const names = Array.from({ length: 12 }, (_, at) => at);
-      for (const name of names) await it.fs.put(`box/old/${name}`, contentOf(name, 4 * mib));
-      await it.world.sleep(2000);
-      const budget = new MoveBudget((options) => it.fs.status(options));
-      const move = async (name: number) => {
-        await it.fs.copy(`box/old/${name}`, `box/new/${name}`);
-        await it.fs.delete(`box/old/${name}`);
-      };
-      await Promise.all(names.map((name) => budget.run(4 * mib, () => move(name))));
+      const moveFolder = await folderOf(it, { files: 12, bytes: 4 * mib });
+      for (const [from, to] of ["ab", "ba"]) {
+        const startedAtMs = it.world.nowMs;
+        await moveFolder(from, to);
+        assert(it.world.nowMs - startedAtMs < 4000, "the moves have waited");
+        await it.world.sleep(10_000);
+      }
       assert(it.volumes[0].usedBytes() < 49 * mib, "the bytes were copied");
+      await it.fs.put("box/new", contentOf(0));
     },
     { nodes: 1 },
   ),
+
+  "a folder is moved in a bucket that has used 80 % of its quota": story(async (it) => {
+    await it.fs.buckets.setSettings("box", { quotaBytes: 2_000_000 });
+    const moveFolder = await folderOf(it, { files: 8, bytes: 200_000 });
+    await moveFolder("a", "b");
+  }),
 };

@@ -480,7 +480,11 @@ export interface HeartbeatResponse {
   /** The SuperNode has durably stored the node's events up to this sequence number. */
   eventsThrough: number;
   /** The node is the only one, and nobody uses or watches the SuperNode. Holds until the next reply on this stream. */
-  mayRest?: boolean | undefined;
+  mayRest?:
+    | boolean
+    | undefined;
+  /** The DataNodes on the node's volume, itself included. A change is sent even if the node needs no reply. */
+  nodesOnVolume?: number | undefined;
 }
 
 export interface Node {
@@ -3091,7 +3095,7 @@ export const PartitionSync: MessageFns<PartitionSync> = {
 };
 
 function createBaseHeartbeatResponse(): HeartbeatResponse {
-  return { revision: 0, eventsThrough: 0, mayRest: undefined };
+  return { revision: 0, eventsThrough: 0, mayRest: undefined, nodesOnVolume: undefined };
 }
 
 export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
@@ -3104,6 +3108,9 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     }
     if (message.mayRest !== undefined) {
       writer.uint32(560).bool(message.mayRest);
+    }
+    if (message.nodesOnVolume !== undefined) {
+      writer.uint32(720).uint32(message.nodesOnVolume);
     }
     return writer;
   },
@@ -3145,6 +3152,14 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
             message.mayRest = reader.bool();
             continue;
           }
+          case 90: {
+            if (tag !== 720) {
+              break;
+            }
+
+            message.nodesOnVolume = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3165,6 +3180,7 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     message.revision = object.revision ?? 0;
     message.eventsThrough = object.eventsThrough ?? 0;
     message.mayRest = object.mayRest ?? undefined;
+    message.nodesOnVolume = object.nodesOnVolume ?? undefined;
     return message;
   },
 };
