@@ -25,6 +25,7 @@ export {
   describeStorePlan,
   failuresText,
   recordsLimitText,
+  roomAfterText,
   roomText,
   schemeText,
 } from "./store-description.js";

@@ -34,6 +34,11 @@ export function roomText({ roomBytes }: Protection): string {
   return `does not fit: the disks lack room for about ${formatBytes(-roomBytes)} of the files`;
 }
 
+/** Says whether a change of scheme fits. */
+export function roomAfterText({ after }: Pick<StorePlan, "after">): string {
+  return `${(after.roomBytes ?? 0) < 0 ? "warning: the result" : "afterwards,"} ${roomText(after)}`;
+}
+
 /** A note for schemes whose shards survive more failures than the files' records do. Otherwise undefined. */
 export function recordsLimitText({ scheme, content, survives }: Protection): string | undefined {
   if (failuresText(content) === failuresText(survives)) return undefined;
@@ -54,7 +59,7 @@ export function describeStorePlan({ store, before, after, classes, warnings }: S
     `store ${describeProtection(after)}`,
     ...(before.scheme === after.scheme ? [] : [`instead of ${describeProtection(before)}`]),
     ...Object.entries(classes).map(([name, protection]) => `class ${name} as ${describeProtection(protection)}`),
-    `${(after.roomBytes ?? 0) < 0 ? "warning: the result" : "afterwards,"} ${roomText(after)}`,
+    roomAfterText({ after }),
     ...(protections.some(({ scheme }) => scheme !== "default")
       ? [`${afterText(store.afterMs)}; files below 256 KiB remain N copies`]
       : []),

@@ -26,6 +26,7 @@ import {
   storedSettings,
   writtenSettings,
 } from "@quorumfs/core";
+import { roomAfterText } from "@quorumfs/diagnostics";
 import { protectionOf, type publicActions, versioningText } from "../options/bucket-options.js";
 import { withDefaultScheme } from "../options/store-options.js";
 import { declaredStore, type DeclaredStore, exactDuration, readStore, storeChange } from "./bucket-store.js";
@@ -153,8 +154,9 @@ export async function planBucket(
     await requireNoLeadingSlash({ cluster: fs, call: options }, name);
   }
   const store = declared.store && storeChange(await withDefaultScheme(fs, declared.store, options), bucket?.store);
-  // Called only for its errors, which are those that `setStore` would throw.
-  if (store) await fs.buckets.planStore(name, store, { ...options, ...creation });
+  // It throws the errors that `setStore` would.
+  const storePlan = store && (await fs.buckets.planStore(name, store, { ...options, ...creation }));
+  if (bucket && storePlan) note(`bucket ${name}: ${roomAfterText(storePlan)}`);
   const changedSettings = Object.keys(change).map((kind) => fieldOfSetting[kind] ?? kind);
   const changesAudit = audit !== undefined && audit !== (bucket?.audit ?? "off");
   const changesFeed = feedKeepMs !== undefined && feedKeepMs !== bucket?.feedKeepMs;

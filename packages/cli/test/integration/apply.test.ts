@@ -58,6 +58,12 @@ test("a new secret in the environment replaces the old one", async () => {
   expect(await secrets()).toEqual(["another secret", "secret of backup"]);
 });
 
+test("the plan says whether a change of a bucket's store fits", async () => {
+  await bench.write({ "a.yaml": "buckets: [{name: files, store: {after: 3h}}]" });
+  const { err } = await run(["apply", bench.path("a.yaml"), "--dry-run"]);
+  expect(err).toMatch(/bucket files: afterwards, room for [\d.]+ \w+ more/);
+});
+
 test("applying an export restores every setting of a deleted bucket", async () => {
   const all = `
 notificationTargets: [hook]
