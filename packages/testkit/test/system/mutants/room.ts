@@ -53,7 +53,7 @@ export const mutants = [
     ["a refused move runs alone", "of its quota", budget, "acquire(movesMax)", "acquire(1)"],
     [
       "a claim does not call a bucket full",
-      "of its quota",
+      "for a moment",
       "supernode/src/buckets/quotas.ts",
       "await measureOne(bucket, options).catch(noop)",
       "await applyQuota(bucket, options)",

@@ -224,15 +224,15 @@ export const stories = {
 
   "a folder is moved on a disk that is 80 % full, without waiting for the sources to be freed": story(
     async (it) => {
-      await it.resize(60 * mib);
-      const moveFolder = await folderOf(it, { files: 12, bytes: 4 * mib });
+      await it.resize(81 * mib);
+      const moveFolder = await folderOf(it, { files: 8, bytes: 8 * mib });
       for (const [from, to] of ["ab", "ba"]) {
         const startedAtMs = it.world.nowMs;
         await moveFolder(from, to);
         assert(it.world.nowMs - startedAtMs < 4000, "the moves have waited");
         await it.world.sleep(10_000);
       }
-      assert(it.volumes[0].usedBytes() < 49 * mib, "the bytes were copied");
+      assert(it.volumes[0].usedBytes() < 65 * mib, "the bytes were copied");
       await it.fs.put("box/new", contentOf(0));
     },
     { nodes: 1 },
@@ -242,5 +242,14 @@ export const stories = {
     await it.fs.buckets.setSettings("box", { quotaBytes: 2_000_000 });
     const moveFolder = await folderOf(it, { files: 8, bytes: 200_000 });
     await moveFolder("a", "b");
+  }),
+
+  "a bucket that was filled for a moment takes the next write": story(async ({ fs, world }) => {
+    await fs.buckets.setSettings("box", { quotaBytes: 1000 });
+    await fs.put("box/a", contentOf(1, 1000));
+    await assert.rejects(fs.put("box/b", "more"), /quota/);
+    await fs.delete("box/a");
+    await world.sleep(500);
+    await fs.put("box/b", "more");
   }),
 };
