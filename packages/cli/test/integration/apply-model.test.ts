@@ -2,6 +2,7 @@
  * Plays seeded histories of several files, changes by hand, exports and a restore. The cluster's own decisions judge
  * each `apply`: it ends only access that this file has declared and no other declares, and ends all of that.
  */
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { expect, test } from "@jest/globals";
 import * as fc from "fast-check";
 import { startCluster } from "@quorumfs/test-support";
@@ -12,8 +13,12 @@ const buckets = ["one", "two"];
 /** Who may read which folder, and the way in which that is granted. */
 const grants = buckets.flatMap((bucket) => [
   ...["ann", "bob", "anonymous"].map((who) => ({ way: "rule", who, bucket, path: `${bucket}/${who}/` })),
+  { way: "rule", who: "robot", bucket, path: `${bucket}/robot/` },
+  { way: "group", who: "member", bucket, path: `${bucket}/staff/` },
   { way: "statement", who: "anonymous", bucket, path: `${bucket}/open/` },
 ]);
+/** `robot` is a role. `member` is a key in the group `staff`, which a file declares together with that group. */
+const trust = { issuer: "https://id.example.com", audience: "quorumfs", subjects: ["ci"] };
 const ruleOf = ({ path }) => `read:${path}`;
 const statementOf = ({ path }) => ({
   Effect: "Allow",
@@ -23,15 +28,18 @@ const statementOf = ({ path }) => ({
 });
 
 function fileOf(name, declared, lacksKeys) {
-  const rules = Object.groupBy(
-    declared.filter(({ way }) => way === "rule"),
+  const { robot, member, ...rules } = Object.groupBy(
+    declared.filter(({ way }) => way !== "statement"),
     ({ who }) => who,
   );
+  const keys = Object.entries(rules).map(([who, some]) => ({ name: who, allow: some.map(ruleOf) }));
   const opened = declared.filter(({ way }) => way === "statement");
   return {
     name,
     buckets: opened.map((grant) => ({ name: grant.bucket, policy: { Statement: [statementOf(grant)] } })),
-    keys: lacksKeys ? undefined : Object.entries(rules).map(([who, some]) => ({ name: who, allow: some.map(ruleOf) })),
+    keys: lacksKeys ? undefined : [...keys, ...(member ? [{ name: "member", groups: ["staff"] }] : [])],
+    groups: member ? [{ name: "staff", allow: member.map(ruleOf) }] : [],
+    roles: robot ? [{ name: "robot", ...trust, allow: robot.map(ruleOf) }] : [],
   };
 }
 
@@ -43,6 +51,7 @@ const event = fc.oneof(
       name: fc.constantFrom("a", "b", "c"),
       declared: fc.subarray(grants, { maxLength: 4 }),
       lacksKeys: fc.nat(7).map((n) => n === 3),
+      prune: fc.nat(5).map((n) => n === 3),
     }),
   },
   {
@@ -79,13 +88,13 @@ async function play(history, seen) {
   /** What each file declared when it was last applied. */
   const files = new Map();
 
-  const apply = async (name, text, declared) => {
+  const apply = async (name, text, declared, prune = false) => {
     const [before, secretsBefore] = [await working(), await secrets()];
-    const { code, err } = await run(["apply", "-"], text);
+    const { code, err } = await run(["apply", "-", ...(prune ? ["--prune"] : [])], text);
     const after = await working();
-    expect(await secrets()).toEqual(expect.arrayContaining(secretsBefore));
+    if (!prune) expect(await secrets()).toEqual(expect.arrayContaining(secretsBefore));
     if (code !== 0) {
-      expect(err).toMatch(/write `keys: \[\]`|which no file declares|declares \w+ too/);
+      expect(err).toMatch(/write `\w+: \[\]`|which no file declares|declares \w+ too|member still needs/);
       expect(after).toEqual(before);
       return void seen.add("refused");
     }
@@ -97,10 +106,12 @@ async function play(history, seen) {
     const isKeyGone = ({ who }) =>
       who !== "anonymous" && earlier.some((one) => one.who === who) && !all.some((one) => one.who === who);
     const ended = before.filter((grant) => !after.includes(grant));
+    const isPruned = (grant) => prune && !all.includes(grant);
     expect({ name, ended }).toEqual({
       name,
-      ended: before.filter((grant) => left.includes(grant) || isKeyGone(grant)),
+      ended: before.filter((grant) => left.includes(grant) || isKeyGone(grant) || isPruned(grant)),
     });
+    if (ended.some((grant) => isPruned(grant) && !earlier.includes(grant))) seen.add("pruned");
     expect(after).toEqual(expect.arrayContaining(declared));
     expect(after.filter((grant) => left.includes(grant))).toEqual([]);
     if (ended.length > 0) seen.add("ended");
@@ -108,17 +119,23 @@ async function play(history, seen) {
   };
 
   const actions = {
-    apply: ({ name, declared, lacksKeys }) =>
-      apply(
-        name,
-        JSON.stringify(fileOf(name, declared, lacksKeys)),
-        declared.filter(({ way }) => !lacksKeys || way !== "rule"),
-      ),
+    apply({ name, declared: wanted, lacksKeys, prune }) {
+      const declared = wanted.filter((grant) => !lacksKeys || grant.way === "statement" || grant.who === "robot");
+      const file = fileOf(name, declared, lacksKeys);
+      if (!prune || lacksKeys) return apply(name, JSON.stringify(file), declared);
+      // A bucket that it left out would be deleted.
+      const others = buckets.filter((one) => !file.buckets.some((bucket) => bucket.name === one));
+      file.buckets.push(...others.map((one) => ({ name: one })));
+      return apply(name, JSON.stringify(file), declared, true);
+    },
     async grant({ grant }) {
       if (grant.way === "statement")
         return fs.buckets.setSettings(grant.bucket, { policy: JSON.stringify({ Statement: [statementOf(grant)] }) });
-      const key = await keyNamed(grant.who);
-      await fs.keys[key ? "set" : "create"](grant.who, { allow: [...(key?.allow ?? []), ruleOf(grant)] });
+      const holder = grant.way === "group" ? (await fs.access.groups())[0] : await keyNamed(grant.who);
+      const allow = [...(holder?.allow ?? []), ruleOf(grant)];
+      if (grant.way === "group") await fs.access.setGroup("staff", { allow });
+      else if (holder) await fs.keys.set(grant.who, { allow });
+      else if (grant.who !== "robot") await fs.keys.create(grant.who, { allow });
     },
     delete: async ({ grant: { who } }) => (await keyNamed(who)) && fs.keys.delete(who),
     async export({ then }) {
@@ -126,15 +143,19 @@ async function play(history, seen) {
       for (const { name, enabled } of await fs.keys.list()) if (!enabled) await fs.keys.delete(name);
       const declared = await working();
       await apply("exported", (await run(["export"])).out, declared);
-      const ofBuckets = declared.filter(({ way }) => way !== "rule");
+      const ofBuckets = declared.filter(({ way }) => way === "statement");
       if (then === "no keys") await apply("exported", (await run(["export", "--no-keys"])).out, ofBuckets);
       if (then === "empty") await apply("exported", JSON.stringify(fileOf("exported", [])), []);
     },
     async restore() {
       const [place, before] = [bench.path("backup"), await working()];
-      expect(await run(["backup", "create", place, "--plain-secrets"])).toMatchObject({ code: 0 });
+      await writeFile(bench.path("key"), "0123456789abcdef".repeat(4), { mode: 0o600 });
+      const key = ["--secrets-key", bench.path("key")];
+      expect(await run(["backup", "create", place, ...key])).toMatchObject({ code: 0 });
+      for (const file of await readdir(`${place}/snapshots`))
+        expect(await readFile(`${place}/snapshots/${file}`, "utf8")).not.toMatch(/\b(ann|bob|robot|member)\b/);
       await start();
-      expect(await run(["backup", "restore", place])).toMatchObject({ code: 0 });
+      expect(await run(["backup", "restore", place, ...key])).toMatchObject({ code: 0 });
       expect(await working()).toEqual(before);
     },
   };
@@ -160,5 +181,5 @@ test("apply ends the access that has left its last file, and no other", async ()
     play([...first, { kind: "restore" }, ...second], seen),
   );
   await fc.assert(property, { numRuns: isSoak ? 150 : 6 });
-  expect(seen).toEqual(new Set(["refused", "ended", "held"]));
+  expect(seen).toEqual(new Set(["refused", "ended", "held", "pruned"]));
 }, 1_800_000);

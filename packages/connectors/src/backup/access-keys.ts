@@ -62,7 +62,7 @@ export function addPermissionAdvice(cause: unknown): never {
   throw new QuorumError({ code, message: `${message}; access keys need operate:*, and --no-keys skips them`, cause });
 }
 
-function encrypt(text: string, key: Uint8Array, random: Random): string {
+export function encrypt(text: string, key: Uint8Array, random: Random): string {
   const iv = Buffer.from(random.bytes(12));
   const cipher = createCipheriv("aes-256-gcm", key, iv).setAAD(Buffer.from(jweHeader));
   const encrypted = Buffer.concat([cipher.update(text), cipher.final()]);
@@ -71,14 +71,17 @@ function encrypt(text: string, key: Uint8Array, random: Random): string {
 
 /** @throws QuorumError `invalid_argument` if they are encrypted and `key` is missing or wrong */
 export function openKeys(saved: SavedKeys, key: Uint8Array | undefined): readonly ExportedAccessKey[] {
-  if (saved.secrets !== "encrypted") return saved.list;
+  return saved.secrets === "encrypted" ? (JSON.parse(decrypt(saved.jwe, key)) as ExportedAccessKey[]) : saved.list;
+}
+
+/** @throws QuorumError `invalid_argument` if `key` is missing or wrong */
+export function decrypt(jwe: string, key: Uint8Array | undefined): string {
   if (!key) throw invalidArgument("the access keys are encrypted; add --secrets-key FILE, or --no-keys to skip them");
-  const [header = "", , iv = "", encrypted = "", tag = ""] = saved.jwe.split(".");
+  const [header = "", , iv = "", encrypted = "", tag = ""] = jwe.split(".");
   try {
     const cipher = createDecipheriv("aes-256-gcm", key, Buffer.from(iv, "base64url"));
     cipher.setAAD(Buffer.from(header)).setAuthTag(Buffer.from(tag, "base64url"));
-    const text = Buffer.concat([cipher.update(encrypted, "base64url"), cipher.final()]).toString();
-    return JSON.parse(text) as ExportedAccessKey[];
+    return Buffer.concat([cipher.update(encrypted, "base64url"), cipher.final()]).toString();
   } catch {
     throw invalidArgument("--secrets-key is not the key that the snapshot was created with");
   }

@@ -94,9 +94,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
     judgement.lose({ part: "content", subject: "other buckets", message });
   }
   const access = secrets && (await saveKeys(run, cluster, { secrets, judgement }).catch(addPermissionAdvice));
-  const applied = await saveAppliedFiles(run, cluster, ({ kind, name }) =>
-    kind === "bucket" ? names.includes(name) : access !== undefined,
-  );
+  const applied = await saveAppliedFiles(run, cluster, { buckets: names, secrets });
   const repository = await Repository.openOrCreate(run.place);
   return withLock(run, "create", async (lock) => {
     await refuseOwnBucket(run, cluster, { names, lock });

@@ -125,6 +125,8 @@ export interface Snapshot {
   readonly groups?: readonly GroupInfo[];
   /** The files of `quorumfs apply` that declare the saved grants. Absent if there are none. */
   readonly appliedFiles?: readonly Pick<AppliedFile, "name" | "grants">[];
+  /** If the keys are encrypted: the part of `appliedFiles` that is about keys and roles, as a JWE. */
+  readonly appliedKeys?: string;
   readonly buckets: readonly SavedBucket[];
 }
 

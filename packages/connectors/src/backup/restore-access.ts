@@ -8,12 +8,14 @@ import type { AccessKeyInfo, ExportedAccessKey, QuorumFs } from "@quorumfs/clien
 import {
   anonymousName,
   type CopyJudgement,
+  endedKeysRecord,
   isAllowedInCluster,
   isOfClusterSecret,
   newKeyPair,
   parseAccessRule,
 } from "@quorumfs/core";
-import { restoreAppliedFiles } from "./applied-files.js";
+import type { Grant } from "../applied-files.js";
+import { isOfKey, restoreAppliedFiles } from "./applied-files.js";
 import type { Snapshot } from "./format.js";
 import { denialsOf } from "./restore-policy.js";
 import type { BackupRun } from "./run.js";
@@ -22,6 +24,8 @@ interface SavedAccess {
   readonly snapshot: Snapshot;
   /** Decrypted. */
   readonly keys: readonly ExportedAccessKey[];
+  /** The applied files, decrypted. */
+  readonly files: Snapshot["appliedFiles"];
   /** A full restore into another cluster, which may continue an interrupted one. */
   readonly isRebuild: boolean;
   readonly dryRun: boolean;
@@ -37,13 +41,16 @@ export async function restoreAccess(
   const { different, ...created } = await restoreDocuments(run, cluster, saved);
   const keys = await withoutStalePublicRules(run, cluster, saved);
   const { restoredNames, presentNames } = await restoreKeys(run, cluster, { ...saved, keys }, different);
-  const nameOf = ({ kind, name }: Record<"kind" | "name", string>) => {
+  const nameOf = (grant: Grant, file: string) => {
+    const { kind, name } = grant;
     if (kind === "bucket" || different.has(`${kind} ${name}`)) return undefined;
     // A file also goes on declaring a key that somebody had deleted by hand.
-    const isSavedKey = (kind === "key" || kind === "role") && keys.some((key) => key.name === name);
+    const isSavedKey = isOfKey(grant) && keys.some((key) => key.name === name);
     const here = isSavedKey ? presentNames.get(name) : name;
     const createdNames = kind === "group" ? created.groups : kind === "policy" ? created.policies : restoredNames;
-    return here !== undefined && (saved.isRebuild || createdNames.includes(here)) ? here : undefined;
+    // A key that was here already may have been disabled by hand, which `apply` must not undo.
+    const includesPresent = saved.isRebuild && file !== endedKeysRecord;
+    return here !== undefined && (includesPresent || createdNames.includes(here)) ? here : undefined;
   };
   if (!saved.dryRun) await restoreAppliedFiles(run, cluster, { ...saved, nameOf });
   return { ...created, keys: restoredNames };

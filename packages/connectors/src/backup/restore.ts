@@ -8,7 +8,7 @@ import { comparePaths, type CopyJudgement, type KeyVersion, keyVersionText } fro
 import { judgeRoom, type PlannedBytes } from "../room.js";
 import { unlessDenied, unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, openKeys } from "./access-keys.js";
-import { restoreAppliedFiles } from "./applied-files.js";
+import { openAppliedFiles, restoreAppliedFiles } from "./applied-files.js";
 import { chooseSnapshot } from "./choose-snapshot.js";
 import { liveNotes, type Page, totalOf } from "./format.js";
 import { notFoundError, Repository } from "./repository.js";
@@ -51,7 +51,8 @@ export async function restoreSnapshot(
   if (options.keys && !snapshot.keys) throw notFoundError(`snapshot ${id} has no access keys`);
   const hasKeys = snapshot.keys !== undefined && (options.keys ?? isRebuild);
   if (snapshot.keys && hasKeys) {
-    const access = { snapshot, keys: openKeys(snapshot.keys, options.secretsKey), isRebuild, dryRun, judgement };
+    const [keys, files] = [openKeys(snapshot.keys, options.secretsKey), openAppliedFiles(snapshot, options.secretsKey)];
+    const access = { snapshot, keys, files, isRebuild, dryRun, judgement };
     Object.assign(result, await restoreAccess(run, cluster, access).catch(addPermissionAdvice));
   } else if (snapshot.keys && !part && options.keys === undefined) {
     reporter.note("the snapshot is of this cluster, so deleted access keys come back only with --keys");
@@ -85,7 +86,7 @@ export async function restoreSnapshot(
     // A copy under another name gets no grants.
     if (!dryRun && bucket === saved.name && (isRebuild || !before || isInterimPolicy(settingsBefore?.policy))) {
       await restoreAppliedFiles(run, cluster, {
-        ...{ snapshot, judgement },
+        ...{ files: snapshot.appliedFiles, judgement },
         nameOf: ({ kind, name }) => (kind === "bucket" && name === bucket ? name : undefined),
       });
     }
