@@ -390,7 +390,7 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     ...targets.routes,
     jobRateRoute({ state, changes, notice }),
     ...protectionRoutes({ state, queries, changes, layoutChanges, driver, roster, notice }),
-    ...appliedFileRoutes({ access: keys.state, changes }),
+    ...appliedFileRoutes({ access: keys.state, changes, sites }),
     ...accessRoutes({
       keys,
       documents,

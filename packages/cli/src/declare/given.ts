@@ -31,6 +31,8 @@ export interface Given {
   readonly denials?: readonly WrittenStatement[] | undefined;
   /** 0.9.0 stored this in place of the statements of `public`. */
   readonly isPublic?: boolean | undefined;
+  /** The id of the cluster at which the file was applied, if the replicator has brought this from there. */
+  readonly fromSite?: string | undefined;
 }
 
 /** What the files have given to one thing. */

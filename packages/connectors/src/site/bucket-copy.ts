@@ -31,6 +31,7 @@ import { Replicator } from "../replicate/replicator.js";
 import { Retries } from "../replicate/retries.js";
 import { StoredJson } from "../stored-json.js";
 import { accessOfCopy, allowsMore, commonAccess } from "./access-settings.js";
+import type { AppliedFileCopy } from "./applied-files.js";
 import { SiteHistories } from "./histories.js";
 import { progressBucket, SiteBucket } from "./site-bucket.js";
 import type { SiteKeys } from "./site-keys.js";
@@ -46,6 +47,7 @@ export interface BucketCopyOptions {
   readonly keys: SiteKeys;
   /** @param confirm throws if the source has gone back @returns a problem that holds up no handover */
   readonly copyUsers: (confirm: () => Promise<unknown>) => Promise<string | undefined>;
+  readonly appliedFiles: AppliedFileCopy;
   readonly stop: AbortController;
   readonly clock: Clock;
   readonly random: Random;
@@ -297,7 +299,7 @@ export class BucketCopy {
 
   /** Follows the settings, the users and the list of snapshots, saves the progress, and reports it. */
   async #accompany({ replicator, snapshots, there, first, confirm, copySettings, save }: Run): Promise<void> {
-    const { bucket, here, keys, copyUsers, clock, stop } = this.#options;
+    const { bucket, here, keys, copyUsers, appliedFiles, clock, stop } = this.#options;
     let fence: { readonly turn: number; readonly seenAtMs: number } | undefined;
     for (; !stop.signal.aborted; await pause(clock, tickMs, stop.signal)) {
       const problems: string[] = [];
@@ -313,6 +315,7 @@ export class BucketCopy {
           await snapshots.follow(await there.sites.snapshots(bucket.name, this.#call));
         await copySettings(info, replicator.checkpoint.seen);
         if (info.site.withUsers) revokedUser = await copyUsers(confirm);
+        if (info.site.withSettings) await appliedFiles.copy();
       } catch (thrown) {
         problems.push(QuorumError.from(thrown).message);
       }

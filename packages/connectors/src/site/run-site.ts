@@ -14,6 +14,7 @@ import {
   type UnreachedNode,
 } from "@quorumfs/core";
 import { accessOfCopy, allowsMore, differingAccess } from "./access-settings.js";
+import { AppliedFileCopy } from "./applied-files.js";
 import { BucketCopy, outdated, tickMs, timeoutMs } from "./bucket-copy.js";
 import { keepAccess } from "./kept-access.js";
 import { SiteKeys } from "./site-keys.js";
@@ -50,6 +51,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
   const there = async () => connected ?? Promise.reject(outdated());
   const contact = { timeoutMs: contactTimeoutMs, signal };
   const users = new UserCopy({ here, there, link, call: { timeoutMs, signal } });
+  const appliedFiles = new AppliedFileCopy({ here, there, link, call: { timeoutMs, signal } });
   const keys = new SiteKeys(new KeyRecord({ cluster: here, clock, call: { timeoutMs, signal } }));
   const ask = async () => {
     const client = connected ?? (await connect(peer));
@@ -100,6 +102,7 @@ export async function runSite(options: RunSiteOptions): Promise<void> {
           link,
           keys,
           copyUsers,
+          appliedFiles,
           stop,
           clock,
           random,

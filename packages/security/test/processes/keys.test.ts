@@ -314,6 +314,8 @@ test("a key that administers a bucket sees and changes only the records of files
   expect([...(await owner.access.appliedFiles()).values()]).toEqual([fileOf("bucket", "kept")]);
   for (const file of [fileOf("key", "kept"), fileOf("bucket", "wiki")])
     await expect(owner.access.setAppliedFile(file, { replaces: [] })).rejects.toMatchObject(denied);
+  const unreadable = { ...fileOf("bucket", "kept"), grants: [{ kind: "bucket", name: "kept", text: "null" }] };
+  await expect(owner.access.setAppliedFile(unreadable, { replaces: [] })).rejects.toThrow("must be a JSON object");
   const replaces = [...(await admin.access.appliedFiles()).keys()];
   await expect(owner.access.setAppliedFile(undefined, { replaces })).rejects.toMatchObject(denied);
 

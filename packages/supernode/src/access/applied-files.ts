@@ -7,6 +7,8 @@ import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
   endedKeysRecord,
+  invalidArgument,
+  isRecord,
   may,
   mayInCluster,
   notAllowed,
@@ -15,9 +17,10 @@ import {
   refused,
   type Route,
   type Semaphore,
+  tryParseJson,
   unaryRoute,
 } from "@quorumfs/core";
-import { AppliedFile, IdentityServiceService, type SetAppliedFileRequest } from "@quorumfs/proto";
+import { AppliedFile, type AppliedGrant, IdentityServiceService, type SetAppliedFileRequest } from "@quorumfs/proto";
 import type { AccessState } from "./access-state.js";
 
 /** A row is named `applied/DIGEST`. */
@@ -30,17 +33,22 @@ const othersBytesMax = 512 * 1024;
 export function appliedFileRoutes({
   access,
   changes,
+  sites,
 }: {
   readonly access: AccessState;
   readonly changes: Semaphore;
+  readonly sites: { isOfferedTo(principal: Principal | undefined, grant: AppliedGrant): boolean };
 }): readonly Route[] {
   return [
     unaryRoute(IdentityServiceService.listAppliedFiles, async (_request, { principal }) => ({
       files: new Map(
         [...filesIn(access)].flatMap(([id, file]) => {
           if (isOpenTo(principal, file)) return [[id, file] as const];
-          // Whoever administers a bucket must know which other files open it.
-          const grants = file.grants.filter(({ kind, name }) => kind === "bucket" && administers(principal, name));
+          // Whoever administers a bucket must know which other files open it, and so must a site that copies a grant.
+          const grants = file.grants.filter(
+            (grant) =>
+              (grant.kind === "bucket" && administers(principal, grant.name)) || sites.isOfferedTo(principal, grant),
+          );
           const part: AppliedFile = { ...file, place: "", buckets: [], grants };
           return file.isNamed && grants.length > 0 ? [[id, part] as const] : [];
         }),
@@ -68,7 +76,7 @@ export function rowsToOverruleApply(access: AccessState, keys: readonly string[]
   return rows;
 }
 
-/** @throws QuorumError `permission_denied`; `precondition_failed`; `resource_exhausted` */
+/** @throws QuorumError `invalid_argument`; `permission_denied`; `precondition_failed`; `resource_exhausted` */
 function rowsFor(
   { file, replaces }: SetAppliedFileRequest,
   files: ReadonlyMap<string, AppliedFile>,
@@ -84,6 +92,9 @@ function rowsFor(
   if (!touched.every((one) => isOpenTo(principal, one))) throw notAllowed(principal, "to record what this file grants");
   const rows = new Map<string, Uint8Array | undefined>(replaced.map(([id]) => [prefix + id, undefined]));
   if (!file) return rows;
+  // Every run of `apply` and every other site reads these, so one caller must not be able to stop them.
+  if (!file.grants.every(({ text }) => isRecord(tryParseJson(text))))
+    throw invalidArgument("the text of a grant must be a JSON object");
   // A repeated call finds its own record.
   if (kept.some((one) => isNamesake(one) && !isDeepStrictEqual(one, file))) {
     if (file.name === endedKeysRecord) throw refused("somebody else is disabling or enabling keys; try again");

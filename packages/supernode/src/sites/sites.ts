@@ -154,6 +154,15 @@ export class Sites {
     throw notAllowed(principal, "to read the users of this site");
   }
 
+  /** Whether the caller is another site that gets this bucket's settings, or this key, role, group or policy. */
+  isOfferedTo(principal: Principal | undefined, { kind, name }: Record<"kind" | "name", string>): boolean {
+    const key = this.#rights.siteKeyOf(principal);
+    const offered = key === undefined ? [] : this.#rights.offeredTo(key);
+    if (kind === "bucket") return offered.some((bucket) => bucket.name === name && bucket.site?.withSettings);
+    const getsUsers = offered.some(({ site }) => site?.withUsers && this.#peers.get(site.peer)?.peer.sharesUsers);
+    return getsUsers && this.#users.has(`${kind === "role" ? "key" : kind} ${name}`);
+  }
+
   #userChanges(clusterId: string, principal: Principal | undefined): ListSitesResponse["users"] {
     const isAllowed =
       mayInCluster(principal, "operate") || siteKeyName(clusterId) === this.#rights.siteKeyOf(principal);

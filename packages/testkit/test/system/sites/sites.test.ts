@@ -1,11 +1,13 @@
 import { expect, test } from "@jest/globals";
-import { applyStory } from "./apply-story.js";
+import { applyStory, switchStory } from "./apply-story.js";
 import { story } from "./site.js";
 import { stories } from "./stories.js";
 
 test.each(Object.entries(stories))("%s", (_name, story) => story());
 
 test("apply leaves the source's keys confined", () => applyStory());
+
+test("after a switch, apply ends what leaves a file that was applied at the other site", () => switchStory());
 
 test("changes of a replicated bucket wait for no periodic heartbeat", () =>
   story({}, async (a, _b, world) => {

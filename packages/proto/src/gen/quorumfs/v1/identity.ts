@@ -2751,7 +2751,7 @@ export const IdentityServiceService = {
   },
   /**
    * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
-   * that it administers.
+   * that it administers, and another site only those that it copies.
    */
   listAppliedFiles: {
     path: "/quorumfs.v1.IdentityService/ListAppliedFiles" as const,
@@ -2856,7 +2856,7 @@ export interface IdentityServiceServer extends UntypedServiceImplementation {
   listAccessDocuments: handleUnaryCall<ListAccessDocumentsRequest, ListAccessDocumentsResponse>;
   /**
    * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
-   * that it administers.
+   * that it administers, and another site only those that it copies.
    */
   listAppliedFiles: handleUnaryCall<ListAppliedFilesRequest, ListAppliedFilesResponse>;
   /**
@@ -2916,7 +2916,7 @@ export interface IdentityServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * What the files of `quorumfs apply` have granted. A caller that is no operator gets only the grants of the buckets
-   * that it administers.
+   * that it administers, and another site only those that it copies.
    */
   listAppliedFiles(
     request: ListAppliedFilesRequest,
