@@ -311,7 +311,7 @@ export {
   type SnapshotSchedule,
 } from "./bucket-rules/snapshot-schedule.js";
 export { checkWebsite, type WebsiteRedirect, type WebsiteSettings } from "./bucket-rules/website.js";
-export { placesAtOnce, type ShardPlace } from "./coding/at-once.js";
+export { locationsAtOnce, type ShardLocation } from "./coding/at-once.js";
 export {
   type BucketStore,
   schemeOfChunk,
@@ -324,7 +324,7 @@ export {
   type CodingStep,
   includesPiece,
   nextCodingStep,
-  type PiecePlace,
+  type PieceLocation,
   sameShard,
   shardsByScheme,
 } from "./coding/next-step.js";

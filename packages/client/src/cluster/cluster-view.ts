@@ -19,13 +19,13 @@ import {
   type NodeGroup,
   outagesWithout,
   type PartitionTable,
-  placesAtOnce,
+  locationsAtOnce,
   positionOf,
   type QuorumSettings,
   replicasOf,
   schemeOfChunk,
   shardHolders,
-  type ShardPlace,
+  type ShardLocation,
   type ShardTable,
   tableOf,
   unavailable,
@@ -124,12 +124,12 @@ export class ClusterView {
   shardsAtOnce(
     bucket: string,
     chunk: Pick<ChunkPiece, "upload" | "index" | "bytes">,
-  ): readonly ShardPlace[] | undefined {
+  ): readonly ShardLocation[] | undefined {
     const store = this.#buckets.get(bucket)?.store;
     if (!store) return undefined;
     const copies = this.chunkPlacement(bucket, chunk.upload, chunk.index).groups;
     const cluster = { shardTables: this.#shardTables, nodes: this.nodes };
-    return placesAtOnce(cluster, { ...chunk, store, copies });
+    return locationsAtOnce(cluster, { ...chunk, store, copies });
   }
 
   mayHaveShards(bucket: number): boolean {

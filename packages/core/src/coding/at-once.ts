@@ -11,7 +11,7 @@ interface Member extends OnHost {
   readonly zone: string;
 }
 
-export interface ShardPlace<Node extends number = number> {
+export interface ShardLocation<Node extends number = number> {
   readonly node: Node;
   readonly shard: ShardId;
 }
@@ -41,10 +41,10 @@ const domains: readonly ((member: Member) => string | number)[] = [
 ];
 
 /** @returns all k + m shards with their holders, by shard number; undefined if the chunk must be written as copies */
-export function placesAtOnce<Node extends number>(
+export function locationsAtOnce<Node extends number>(
   cluster: ShardCluster<Node>,
   chunk: NewChunk,
-): readonly ShardPlace<Node>[] | undefined {
+): readonly ShardLocation<Node>[] | undefined {
   const { store, copies } = chunk;
   if (store?.afterMs !== 0) return undefined;
   const scheme = schemeOfChunk(store, chunk);

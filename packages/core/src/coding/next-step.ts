@@ -7,7 +7,7 @@ import { mix32 } from "../layout/hash.js";
 import { sameScheme, schemeName, type ShardId, widthOf } from "./scheme.js";
 
 /** A copy or a shard on a node. */
-export interface PiecePlace<Node extends number = number> {
+export interface PieceLocation<Node extends number = number> {
   readonly node: Node;
   /** Undefined for a copy. */
   readonly shard?: ShardId | undefined;
@@ -16,13 +16,13 @@ export interface PiecePlace<Node extends number = number> {
 export interface ChunkSituation<Node extends number> {
   readonly self: Node;
   /** The pieces that their nodes report as durable and kept, and that come from the same content as this node's. */
-  readonly held: readonly PiecePlace<Node>[];
+  readonly held: readonly PieceLocation<Node>[];
   /** Where the layout puts the chunk's copies. */
-  readonly copies: readonly PiecePlace<Node>[];
+  readonly copies: readonly PieceLocation<Node>[];
   /** The replica count, N. It is less than the number of `copies` while their partition is moving. */
   readonly replicas: number;
   /** Where the shard table puts the chunk's shards; undefined if the chunk should be stored as copies. */
-  readonly shards: readonly PiecePlace<Node>[] | undefined;
+  readonly shards: readonly PieceLocation<Node>[] | undefined;
   /** The chunk is old enough to be coded. */
   readonly isDue: boolean;
   /** The chunk would be less safe as shards than as copies. */
@@ -36,11 +36,11 @@ export interface ChunkSituation<Node extends number> {
 
 export interface CodingStep<Node extends number> {
   /** The pieces that the chunk should have for now. */
-  readonly target: readonly PiecePlace<Node>[];
+  readonly target: readonly PieceLocation<Node>[];
   /** The target pieces that do not exist yet. */
-  readonly missing: readonly PiecePlace<Node>[];
+  readonly missing: readonly PieceLocation<Node>[];
   /** The missing pieces that this node must send. */
-  readonly send: readonly PiecePlace<Node>[];
+  readonly send: readonly PieceLocation<Node>[];
   /** Whether pieces outside the target may be deleted. */
   readonly mayDrop: boolean;
   /** The chunk has a scheme, but stays as copies for now. */
@@ -65,7 +65,7 @@ export function nextCodingStep<Node extends number>(chunk: ChunkSituation<Node>)
   const target = isWaiting ? copies : (shards ?? copies);
   const missing = target.filter((targetPiece) => !includesPiece(held, targetPiece));
   const driver = driverOf(chunk);
-  const shouldSend = ({ node, shard }: PiecePlace<Node>): boolean => {
+  const shouldSend = ({ node, shard }: PieceLocation<Node>): boolean => {
     // A shard that only has to move is sent by the node that has it, not computed again.
     const sources = shard ? held.filter((piece) => sameShard(piece.shard, shard)) : [];
     const isSender =
@@ -88,12 +88,12 @@ export function sameShard(a: ShardId | undefined, b: ShardId | undefined): boole
   return sameScheme(a, b) && a?.number === b?.number;
 }
 
-export function includesPiece(pieces: readonly PiecePlace[], { node, shard }: PiecePlace): boolean {
+export function includesPiece(pieces: readonly PieceLocation[], { node, shard }: PieceLocation): boolean {
   return pieces.some((piece) => piece.node === node && sameShard(piece.shard, shard));
 }
 
 /** Groups shards by scheme, and within each by number. Duplicates after the first are ignored. */
-export function shardsByScheme<Piece extends PiecePlace>(
+export function shardsByScheme<Piece extends PieceLocation>(
   pieces: readonly Piece[],
 ): readonly { readonly scheme: ShardId; readonly shards: ReadonlyMap<number, Piece> }[] {
   const groups = new Map<string, { readonly scheme: ShardId; readonly shards: Map<number, Piece> }>();
@@ -110,7 +110,7 @@ export function shardsByScheme<Piece extends PiecePlace>(
 }
 
 /** `shardSpare`: how many shards the most complete scheme can lose; -1 if the shards cannot restore the chunk. */
-function protectionOf(held: readonly PiecePlace[], replicas: number) {
+function protectionOf(held: readonly PieceLocation[], replicas: number) {
   const copies = held.filter(({ shard }) => !shard).length;
   const groups = shardsByScheme(held);
   const shardSpare = Math.max(-1, ...groups.map(({ scheme, shards }) => shards.size - scheme.data));
@@ -124,7 +124,7 @@ function protectionOf(held: readonly PiecePlace[], replicas: number) {
  */
 function driverOf<Node extends number>({ held, copies, shards = [], seed }: ChunkSituation<Node>): Node | undefined {
   const isAskedByAll = (node: Node) => [...copies, ...shards].some((location) => location.node === node);
-  const rank = ({ node, shard }: PiecePlace<Node>) =>
+  const rank = ({ node, shard }: PieceLocation<Node>) =>
     (isAskedByAll(node) ? 0 : 2) + (shard ? 1 : 0) + mix32(seed ^ mix32(node)) / 2 ** 32;
   return held.toSorted((a, b) => rank(a) - rank(b))[0]?.node;
 }

@@ -1,5 +1,5 @@
 /** Scenarios for PROTOCOL.md, "Writing shards at once". Each returns what a user or an operator would see. */
-import { electorate, placesAtOnce } from "@quorumfs/core";
+import { electorate, locationsAtOnce } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
 import { chunkRoutes, DurabilityCheck } from "@quorumfs/test-support/datanode-internals";
 import { SimulatedCluster } from "../../src/system/cluster/simulated-cluster.js";
@@ -311,7 +311,7 @@ export const scenarios = {
   whenAtOnce: async () => {
     const isAllowed = (view, { needed = 2, afterMs = 0 } = {}) => {
       const copies = [{ nodes: [1, 2, 3], needed }];
-      return placesAtOnce(view, { ...chunk, store: { ...bucket.store, afterMs }, copies }) !== undefined;
+      return locationsAtOnce(view, { ...chunk, store: { ...bucket.store, afterMs }, copies }) !== undefined;
     };
     return Object.entries({
       spread: isAllowed(viewOf()),

@@ -1,5 +1,5 @@
 /** Stores one chunk on its holders. An upload knows nothing more about how that is done. */
-import type { QuorumError, ShardPlace } from "@quorumfs/core";
+import type { QuorumError, ShardLocation } from "@quorumfs/core";
 import type { ChunkPlacement } from "../../cluster/chunk-placement.js";
 import type { ChunkOwner, TransferContext } from "../context.js";
 import type { ChunkBuffer } from "./buffers.js";
@@ -19,7 +19,7 @@ export interface OutgoingChunk {
   /** The chunk's replicas and write quorum. Called before every attempt, since the layout may change. */
   readonly placement: () => ChunkPlacement;
   /** The shards that may be written in place of copies, if any. */
-  readonly shards?: readonly ShardPlace[] | undefined;
+  readonly shards?: readonly ShardLocation[] | undefined;
   /** The longest time without progress. */
   readonly timeoutMs: number;
   /** If set, the holders are asked for receipts, which it gets before the chunk counts as stored on them. */

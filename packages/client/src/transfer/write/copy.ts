@@ -171,7 +171,7 @@ export async function sharingChunksOf(
       context.view().chunkPlacement(bucket, chunkRef.upload, chunkRef.index),
       upload.placement(index),
     ];
-    if (upload.shardPlaces(index, bytes) || !to.nodes.every((node) => from.nodes.includes(node))) return false;
+    if (upload.shardLocations(index, bytes) || !to.nodes.every((node) => from.nodes.includes(node))) return false;
     const holders = await copyOnReplicas(context, upload, { source, chunkRef, index });
     return hasQuorum(to, (node) => holders.has(node));
   };

@@ -1,4 +1,4 @@
-import { type ChunkRange, type NodeFailure, QuorumError, type ShardPlace } from "@quorumfs/core";
+import { type ChunkRange, type NodeFailure, QuorumError, type ShardLocation } from "@quorumfs/core";
 import { ChunkServiceService, type ChunkState, type StoredShard } from "@quorumfs/proto";
 import type { ChunkOwner, TransferContext } from "../context.js";
 
@@ -12,7 +12,7 @@ export interface ChunkInventory {
   /** Nodes on which the chunk is durable with this size and CRC-32C. */
   holders(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly number[];
   /** The durable shards of a chunk with this size and CRC-32C. */
-  shards(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly ShardPlace[];
+  shards(index: number, chunk: { readonly bytes: number; readonly checksum: number }): readonly ShardLocation[];
   /** Nodes that did not answer. */
   readonly unreachable: readonly NodeFailure[];
 }

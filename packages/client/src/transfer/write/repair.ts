@@ -128,7 +128,7 @@ function findUnderReplicated(
     if (hasQuorum(upload.placement(chunkRef.index), (node) => holders.includes(node))) continue;
     const shards = inventory.shards(chunkRef.index, chunkRef);
     const hasAllShards = upload
-      .shardPlaces(chunkRef.index, chunkRef.bytes)
+      .shardLocations(chunkRef.index, chunkRef.bytes)
       ?.every((location) => includesPiece(shards, location));
     if (hasAllShards && upload.fruitlessRepairs < fruitlessRepairsMax) continue;
     const isDecodable = shardsByScheme(shards).some((group) => group.shards.size >= group.scheme.data);

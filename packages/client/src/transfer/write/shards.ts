@@ -12,7 +12,7 @@ import {
   type ShardId,
   noop,
   QuorumError,
-  type ShardPlace,
+  type ShardLocation,
 } from "@quorumfs/core";
 import { crc32c, encodeShards, plainBuffers } from "@quorumfs/platform";
 import type { ChunkDigest } from "@quorumfs/proto";
@@ -34,14 +34,14 @@ const pauseAfterDelayMs = 10_000;
 export class ShardUpload implements ChunkStorage {
   readonly #context: TransferContext;
   readonly #chunk: OutgoingChunk;
-  readonly #locations: readonly ShardPlace[];
+  readonly #locations: readonly ShardLocation[];
   /** The writes that have not ended. */
   readonly #writes = new Set<ChunkWrite>();
   #shards: ReadonlyMap<number, Uint8Array> = new Map();
   #copies: ChunkUpload | undefined;
   #cancelTimer: CancelTimer = noop;
 
-  constructor(context: TransferContext, chunk: OutgoingChunk, locations: readonly ShardPlace[]) {
+  constructor(context: TransferContext, chunk: OutgoingChunk, locations: readonly ShardLocation[]) {
     this.#context = context;
     this.#chunk = chunk;
     this.#locations = locations;
@@ -73,7 +73,7 @@ export class ShardUpload implements ChunkStorage {
     return nowMs < target.bulk.noShardsUntilMs ? undefined : target.bulk;
   }
 
-  #send(targets: readonly (Pick<ShardPlace, "shard"> & { readonly peer: BulkPeer })[]): void {
+  #send(targets: readonly (Pick<ShardLocation, "shard"> & { readonly peer: BulkPeer })[]): void {
     const { owner, upload, index, buffer, onReceipt, shortLease } = this.#chunk;
     const [first] = targets;
     assert(first !== undefined, "a scheme has shards");

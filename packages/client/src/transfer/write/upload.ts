@@ -2,7 +2,15 @@
  * Cuts content into the chunks of one upload. Each fragment is staged as it arrives. A complete chunk gets a send
  * buffer, and is hashed and sent while the next one fills; the client's buffer pool limits how many are in flight.
  */
-import { assert, chunkBytesMax, type Extent, noop, parseFileName, QuorumError, type ShardPlace } from "@quorumfs/core";
+import {
+  assert,
+  chunkBytesMax,
+  type Extent,
+  noop,
+  parseFileName,
+  QuorumError,
+  type ShardLocation,
+} from "@quorumfs/core";
 import { type ChunkPlacement, hasQuorum } from "../../cluster/chunk-placement.js";
 import type { ByteSink } from "../../model/file.js";
 import type { Progress } from "../progress.js";
@@ -245,7 +253,7 @@ export class Upload {
       checksum,
       buffer,
       placement: () => this.placement(index),
-      shards: mayCode ? this.shardPlaces(index, buffer.size) : undefined,
+      shards: mayCode ? this.shardLocations(index, buffer.size) : undefined,
       timeoutMs,
       onReceipt: isOnlyChunk ? (receipt) => this.#receipts.push(receipt) : undefined,
       onSettled: (error) => {
@@ -270,7 +278,7 @@ export class Upload {
   }
 
   /** The shards that a coordinator currently accepts in place of the chunk's copies, if any. */
-  shardPlaces(index: number, bytes: number): readonly ShardPlace[] | undefined {
+  shardLocations(index: number, bytes: number): readonly ShardLocation[] | undefined {
     return this.#context.view().shardsAtOnce(this.#bucket, { upload: this.#options.upload, index, bytes });
   }
 

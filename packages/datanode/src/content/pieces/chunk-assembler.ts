@@ -10,7 +10,7 @@ import {
   dataShardSpan,
   invalidArgument,
   type NodeId,
-  type PiecePlace,
+  type PieceLocation,
   QuorumError,
   sameScheme,
   type Scheme,
@@ -171,7 +171,7 @@ export class ChunkAssembler {
     return this.#findAt([...targetsOf(view, chunk, 0).copies, ...shardLocationsOf(view, chunk)], chunk, signal);
   }
 
-  async #findAt(locations: readonly PiecePlace<NodeId>[], chunk: ChunkKey, signal: CancelSignal) {
+  async #findAt(locations: readonly PieceLocation<NodeId>[], chunk: ChunkKey, signal: CancelSignal) {
     const { pieces, store } = this.#options;
     const holders = new Set(locations.map(({ node }) => node));
     const answers = await Promise.allSettled(

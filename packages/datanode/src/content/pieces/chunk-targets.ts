@@ -4,12 +4,12 @@ import {
   includesPiece,
   membersOf,
   type NodeId,
-  type PiecePlace,
-  placesAtOnce,
+  type PieceLocation,
+  locationsAtOnce,
   type Scheme,
   schemeOfChunk,
   shardHolders,
-  type ShardPlace,
+  type ShardLocation,
   type ShardTable,
   tableOf,
 } from "@quorumfs/core";
@@ -18,11 +18,11 @@ import type { ChunkKey } from "../../store/chunks/chunk-key.js";
 import { type ChunkName, chunkVoters } from "./chunk-locations.js";
 
 export interface ChunkTargets {
-  readonly copies: readonly PiecePlace<NodeId>[];
+  readonly copies: readonly PieceLocation<NodeId>[];
   /** The replica count, N. */
   readonly replicas: number;
   /** Undefined if the chunk should be copies. */
-  readonly shards: readonly PiecePlace<NodeId>[] | undefined;
+  readonly shards: readonly PieceLocation<NodeId>[] | undefined;
   /** Whether the shards would not survive the loss of one host, although N copies would. */
   readonly isCrowded: boolean;
 }
@@ -47,7 +47,7 @@ export function holdsShard(view: ClusterView, node: NodeId, key: ChunkKey, chunk
 }
 
 /** The chunk's shard placements under all schemes, since it may still be stored under its bucket's previous one. */
-export function shardLocationsOf(view: ClusterView, chunk: ChunkKey): readonly PiecePlace<NodeId>[] {
+export function shardLocationsOf(view: ClusterView, chunk: ChunkKey): readonly PieceLocation<NodeId>[] {
   const locations = view.shardTables.flatMap((table) => (table.scheme ? locationsIn(table, table.scheme, chunk) : []));
   // The table of a scheme that is no longer used may name nodes that have left, and will never answer.
   return locations.filter(({ node }) => view.nodes.has(node));
@@ -58,16 +58,16 @@ export function shardsAtOnce(
   view: ClusterView,
   bucket: BucketView,
   chunk: ChunkName & { readonly bytes: number },
-): readonly ShardPlace<NodeId>[] | undefined {
+): readonly ShardLocation<NodeId>[] | undefined {
   const { store } = bucket;
   if (!store) return undefined;
   const copies = chunkVoters(view, bucket, chunk).groups.map(({ members, write }) => ({
     nodes: members,
     needed: write,
   }));
-  return placesAtOnce(view, { ...chunk, store, copies });
+  return locationsAtOnce(view, { ...chunk, store, copies });
 }
 
-function locationsIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PiecePlace<NodeId>[] {
+function locationsIn(table: ShardTable<NodeId>, { data, parity }: Scheme, chunk: ChunkKey): PieceLocation<NodeId>[] {
   return shardHolders(table, chunk).map((node, number) => ({ node, shard: { data, parity, number } }));
 }

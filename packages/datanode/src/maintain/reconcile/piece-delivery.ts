@@ -3,7 +3,7 @@ import {
   compareBallots,
   includesPiece,
   type NodeId,
-  type PiecePlace,
+  type PieceLocation,
   sameScheme,
   sameShard,
   Semaphore,
@@ -80,7 +80,12 @@ export class PieceDelivery {
   }
 
   /** Resolves when these pieces of a chunk are durable on their nodes. @throws QuorumError */
-  send(finding: Finding, locations: readonly PiecePlace<NodeId>[], job: JobName, signal: AbortSignal): Promise<void> {
+  send(
+    finding: Finding,
+    locations: readonly PieceLocation<NodeId>[],
+    job: JobName,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { pieces, jobs } = this.#options;
     return this.#chunkSlots.run(async () => {
       await jobs.get(job).spend(finding.content?.size ?? 0, signal);
@@ -98,7 +103,7 @@ export class PieceDelivery {
   /** Pieces that only have to move are read as they are. Anything else is computed from the whole chunk. */
   async #build(
     finding: Finding,
-    locations: readonly PiecePlace[],
+    locations: readonly PieceLocation[],
     signal: AbortSignal,
   ): Promise<readonly BuiltPiece[]> {
     const { self, pieces, assembler } = this.#options;
@@ -119,7 +124,8 @@ export class PieceDelivery {
 
 /** Whether the pieces that can go once the chunk's target is complete are larger than that target. */
 function isShrinking({ reported, step: { target } }: Finding): boolean {
-  const sizeOf = (pieces: readonly PiecePlace[]) => pieces.reduce((sum, { shard }) => sum + 1 / (shard?.data ?? 1), 0);
+  const sizeOf = (pieces: readonly PieceLocation[]) =>
+    pieces.reduce((sum, { shard }) => sum + 1 / (shard?.data ?? 1), 0);
   const surplus = reported.filter(({ shard }) => !target.some((location) => sameScheme(location.shard, shard)));
   return sizeOf(surplus) > sizeOf(target);
 }

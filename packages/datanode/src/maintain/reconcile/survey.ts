@@ -13,7 +13,7 @@ import {
   nextCodingStep,
   type NodeId,
   partitionOfChunk,
-  type PiecePlace,
+  type PieceLocation,
   QuorumError,
 } from "@quorumfs/core";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -49,13 +49,13 @@ export interface Finding {
   /** A coder's kept pieces that are not part of the final placement. */
   readonly surplus: readonly LocalPiece[];
   /** The piece that belongs here, if this node keeps none. */
-  readonly lack: PiecePlace<NodeId> | undefined;
+  readonly lack: PieceLocation<NodeId> | undefined;
   /** The copy here, if this node is no replica. */
   readonly foreign: LocalPiece | undefined;
   /** The replicas that have to get it; undefined if one of them has not answered, or shards are to replace it. */
   readonly receivers: readonly NodeId[] | undefined;
   /** Set if this node has a shard of an upload that no version names yet: what it must send, for a vote to count. */
-  readonly openSends: readonly PiecePlace<NodeId>[] | undefined;
+  readonly openSends: readonly PieceLocation<NodeId>[] | undefined;
   readonly untilCodableMs: number;
   /** Whether too few pieces are left to read the chunk, although every node that is not down has answered. */
   readonly isLost: boolean;

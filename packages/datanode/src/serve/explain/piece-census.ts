@@ -5,7 +5,7 @@ import {
   groupBy,
   includesPiece,
   type NodeId,
-  type PiecePlace,
+  type PieceLocation,
   QuorumError,
   schemeName,
   shardsByScheme,
@@ -109,7 +109,7 @@ export class PieceCensus {
   }
 
   /** A chunk that has a scheme counts as copies until its shards could replace them. */
-  #wantedLocations(chunk: Chunk): readonly PiecePlace<NodeId>[] {
+  #wantedLocations(chunk: Chunk): readonly PieceLocation<NodeId>[] {
     const { copies, shards } = targetsOf(this.#options.view, chunk, chunk.expected.bytes);
     const countsAsCopies =
       chunk.held.some(({ shard }) => !shard) &&
@@ -146,7 +146,7 @@ const nothingHeld: HeldChunks = { wanted: 0, held: 0, shardsWanted: 0, shardsHel
  * How many pieces and nodes a chunk can lose in the worst case. If it is stored in several forms, the safest one
  * counts.
  */
-function spareOf(held: readonly PiecePlace[]): { readonly pieces: number; readonly nodes: number } {
+function spareOf(held: readonly PieceLocation[]): { readonly pieces: number; readonly nodes: number } {
   const forms = [
     { needed: 1, pieces: held.filter(({ shard }) => !shard) },
     ...shardsByScheme(held).map(({ scheme, shards }) => ({ needed: scheme.data, pieces: [...shards.values()] })),
@@ -158,7 +158,7 @@ function spareOf(held: readonly PiecePlace[]): { readonly pieces: number; readon
 }
 
 /** Assumes the worst case, in which the nodes with the most pieces fail first. */
-function spareNodesOf(pieces: readonly PiecePlace[], sparePieces: number): number {
+function spareNodesOf(pieces: readonly PieceLocation[], sparePieces: number): number {
   const counts = new Map<number, number>();
   for (const { node } of pieces) counts.set(node, (counts.get(node) ?? 0) + 1);
   let lostPieces = 0;

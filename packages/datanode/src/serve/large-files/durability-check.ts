@@ -13,7 +13,7 @@ import {
   QuorumError,
   quorumShortfall,
   sameShard,
-  type ShardPlace,
+  type ShardLocation,
 } from "@quorumfs/core";
 import type { StoredShard } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
@@ -61,7 +61,7 @@ export class DurabilityCheck {
     const [checksum] = checksums;
     if (checksum === undefined || checksums.length > 1) return false;
     const key = { owner: { bucket: bucket.id, path }, upload, index };
-    const hasShard = ({ node, shard }: ShardPlace<NodeId>) =>
+    const hasShard = ({ node, shard }: ShardLocation<NodeId>) =>
       check.redeem(receipts, node, { ...key, shard }, { size, checksum });
     // Without a short cut, so that the keys of all holders are fetched for later puts.
     if (shardsAtOnce(store.view, bucket, { upload, index, bytes: size })?.map(hasShard).every(Boolean)) return true;
@@ -130,7 +130,7 @@ interface CheckedChunk {
   readonly voters: Electorate;
   readonly holders: NodeId[];
   /** The shards that have not been confirmed; undefined if only copies count. */
-  missingShards: readonly ShardPlace<NodeId>[] | undefined;
+  missingShards: readonly ShardLocation<NodeId>[] | undefined;
   durable: boolean;
 }
 
