@@ -302,9 +302,9 @@ function summaryOf(settings: MachineSettings, givenFor: ServerConfig["givenFor"]
     );
   const secrets = Object.entries(givenFor("s3")).filter(([name]) => passedFlags.s3[name]?.secret);
   return {
-    isOneProcess: plan.every(({ place }) => place === "here"),
-    hostsGateway: plan.some(({ role, place }) => role === "s3" && place === "here"),
-    storageRoles: plan.flatMap(({ role, place }) => (place === "thread" ? role : [])),
+    isOneProcess: plan.every(({ isolation }) => isolation === "here"),
+    hostsGateway: plan.some(({ role, isolation }) => role === "s3" && isolation === "here"),
+    storageRoles: plan.flatMap(({ role, isolation }) => (isolation === "thread" ? role : [])),
     passedOn: { supernode: argumentsOf("supernode"), datanode: argumentsOf("datanode"), s3: argumentsOf("s3") },
     gatewaySecrets: Object.fromEntries(
       secrets.map(([name, text]) => [environmentName(name), new Secret(String(text))]),

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { isWithin } from "@quorumfs/platform";
 import type { Role } from "./flags.js";
 
-export type Place =
+export type Isolation =
   /** The server's main thread. */
   | "here"
-  /** One second thread, or one child process, for all roles with this place. */
+  /** One second thread, or one child process, for all roles with this isolation. */
   | "thread"
   | "shared-child"
   | "child"
@@ -22,9 +22,9 @@ export interface PlannedRole {
   readonly role: Role;
   /** Where it keeps its files. */
   readonly directories: readonly string[];
-  readonly place: Place;
+  readonly isolation: Isolation;
   /** A role that has failed may do so again, on a bad disk, and must then not take the others with it. */
-  readonly placeAfterFailure: "child" | "children";
+  readonly isolationAfterFailure: "child" | "children";
 }
 
 export interface MachineSettings {
@@ -67,14 +67,14 @@ export function planMachine(settings: MachineSettings, facts: MachineFacts): rea
   const hasSuperNode = settings.isSuperNode || facts.hasSuperNodeStore;
   const roles: readonly Role[] = hasSuperNode ? ["supernode", "datanode", "s3"] : ["datanode", "s3"];
   return roles.map((role) => {
-    const place = placeOf(role, settings, facts);
+    const isolation = isolationOf(role, settings, facts);
     const isOnDisks = role === "datanode" && settings.disks.length > 0;
     const directories = isOnDisks ? settings.disks : [join(settings.dataDirectory, role)];
-    return { role, directories, place, placeAfterFailure: place === "children" ? place : "child" };
+    return { role, directories, isolation, isolationAfterFailure: isolation === "children" ? isolation : "child" };
   });
 }
 
-function placeOf(role: Role, settings: MachineSettings, facts: MachineFacts): Place {
+function isolationOf(role: Role, settings: MachineSettings, facts: MachineFacts): Isolation {
   const { isAlone, oneProcess, hasProcesses, dataDirectory, metadataDirectory, disks } = settings;
   if (role === "datanode" && (disks.length > 0 || hasProcesses || facts.hasSeveralStores)) return "children";
   if (oneProcess !== undefined) return oneProcess ? "here" : "child";

@@ -3,15 +3,15 @@ import { assert, type Log, noop, QuorumError, type Random } from "@quorumfs/core
 import { type Launch, startOrFail, type Supervised, Supervisor } from "@quorumfs/service/process";
 import type { Role } from "./flags.js";
 import { type LaunchOptions, prepareLaunch } from "./launcher.js";
-import type { Place, PlannedRole } from "./plan.js";
+import type { Isolation, PlannedRole } from "./plan.js";
 
-export interface Places {
+export interface Launcher {
   readonly plan: readonly PlannedRole[];
-  readonly start: (role: Role, place: Place, launch: Launch) => Supervised;
+  readonly start: (role: Role, isolation: Isolation, launch: Launch) => Supervised;
 }
 
 interface RolesOptions extends LaunchOptions {
-  readonly places: Places;
+  readonly launcher: Launcher;
   readonly hasBeenReady: () => boolean;
   readonly onFailure: () => void;
   readonly signal: AbortSignal;
@@ -38,7 +38,7 @@ export class Roles {
   /** Starts all side by side. Each loads its code while it waits for what it needs of the others. */
   start(): void {
     assert(this.#states.size === 0, "the roles are started once");
-    for (const planned of this.#options.places.plan) this.#keepRunning(planned, planned.place);
+    for (const planned of this.#options.launcher.plan) this.#keepRunning(planned, planned.isolation);
   }
 
   async stop(): Promise<void> {
@@ -76,8 +76,8 @@ export class Roles {
     void this.#gatewayWithoutToken?.stop();
   }
 
-  #keepRunning(planned: PlannedRole, firstPlace: Place): void {
-    const { places, directory, onFailure, signal, clock, random, log } = this.#options;
+  #keepRunning(planned: PlannedRole, firstIsolation: Isolation): void {
+    const { launcher, directory, onFailure, signal, clock, random, log } = this.#options;
     const { role, directories } = planned;
     const onExit = (_running: Supervised, error: QuorumError): void => {
       log.error("server.process-exited", { process: role, reason: error.message });
@@ -92,14 +92,14 @@ export class Roles {
     const supervisor = new Supervisor({ clock, random, onExit });
     this.#supervisors.set(role, supervisor);
     this.#states.set(role, "starting");
-    let place = firstPlace;
+    let isolation = firstIsolation;
     supervisor.keepRunning(() => {
-      log.debug("server.process-starting", { process: role, place, directories });
+      log.debug("server.process-starting", { process: role, place: isolation, directories });
       const exited = new AbortController();
       const launch = prepareLaunch(role, this.#options, AbortSignal.any([signal, exited.signal]));
       launch.values.catch(noop);
-      const running = startOrFail(() => places.start(role, place, launch));
-      place = planned.placeAfterFailure;
+      const running = startOrFail(() => launcher.start(role, isolation, launch));
+      isolation = planned.isolationAfterFailure;
       if (role === "s3")
         void launch.values.then(({ join }) => (this.#gatewayWithoutToken = join ? undefined : running), noop);
       running.ready.then(onServing, noop);
@@ -112,7 +112,7 @@ export class Roles {
   /** The role was removed from the cluster. If the settings still ask for it, it joins again at the next start. */
   async #onLeft(planned: PlannedRole): Promise<void> {
     const { config, directory, hasBeenReady, signal, log } = this.#options;
-    const { role, place, placeAfterFailure } = planned;
+    const { role, isolation, isolationAfterFailure } = planned;
     // It was removed while this directory was away, as when the machine has run without its volume. This is that start.
     const rejoins = role === "supernode" && !hasBeenReady() && config.isSuperNode;
     this.#setState(role, rejoins ? "starting" : "left");
@@ -121,7 +121,8 @@ export class Roles {
       // A DataNode moves its old store away by itself.
       if (role === "supernode") await directory.archiveSuperNode();
       // A shared thread or child runs each role only once.
-      if (rejoins && !signal.aborted) this.#keepRunning(planned, place === "here" ? place : placeAfterFailure);
+      if (rejoins && !signal.aborted)
+        this.#keepRunning(planned, isolation === "here" ? isolation : isolationAfterFailure);
     } catch (thrown) {
       this.#setState(role, "left");
       log.error("server.store-not-set-aside", { reason: QuorumError.from(thrown).message });

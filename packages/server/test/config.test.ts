@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
-import { prepareLaunch } from "../src/launcher.js";
+import { prepareLaunch } from "../src/isolations.js";
 import { faultsPerMapping, planMachine, usualFacts } from "../src/plan.js";
 import { runsOnMachine } from "../src/readiness.js";
 import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
@@ -90,17 +90,17 @@ test.each([
   ["--peers n1,n2 --disks a,b", {}, "thread children here"],
   ["--peers n1,n2 --supernodes 1", {}, "none thread here"],
   ["--peers n1,n2 --supernodes 1", { hasSuperNodeStore: true }, "thread thread here"],
-])("with %j and %j, the places of SuperNode, DataNodes and gateway are: %s", async (line, facts, places) => {
+])("with %j and %j, the places of SuperNode, DataNodes and gateway are: %s", async (line, facts, isolations) => {
   const plan = planMachine(await configOf(`--secret-file s ${line}`), { ...usualFacts, ...facts });
-  const placeOf = (name: string) => plan.find(({ role }) => role === name)?.place ?? "none";
-  expect(["supernode", "datanode", "s3"].map(placeOf).join(" ")).toBe(places);
+  const isolationOf = (name: string) => plan.find(({ role }) => role === name)?.isolation ?? "none";
+  expect(["supernode", "datanode", "s3"].map(isolationOf).join(" ")).toBe(isolations);
 });
 
 test("the plan names each role's disks, and keeps a role that has failed away from the others", async () => {
   expect(planMachine(await configOf("--data-dir /d --disks /a,/b"), usualFacts)).toMatchObject([
-    { role: "supernode", directories: ["/d/supernode"], placeAfterFailure: "child" },
-    { role: "datanode", directories: ["/a", "/b"], placeAfterFailure: "children" },
-    { role: "s3", directories: ["/d/s3"], placeAfterFailure: "child" },
+    { role: "supernode", directories: ["/d/supernode"], isolationAfterFailure: "child" },
+    { role: "datanode", directories: ["/a", "/b"], isolationAfterFailure: "children" },
+    { role: "s3", directories: ["/d/s3"], isolationAfterFailure: "child" },
   ]);
 });
 

@@ -18,8 +18,8 @@ function machine(values = {}, { isNew = true } = {}) {
   const world = { hasLeader: true, peers: [], gatewayFault: undefined, health: {} };
   const logged: string[] = [];
   const roles = {};
-  const start = (role, place, launch) => {
-    steps.push(`${role} starts: ${place}`);
+  const start = (role, isolation, launch) => {
+    steps.push(`${role} starts: ${isolation}`);
     if (world.startFailure) throw world.startFailure;
     const running = (roles[role] = {});
     running.exited = new Promise((resolve) => (running.exit = resolve));
@@ -53,7 +53,7 @@ function machine(values = {}, { isNew = true } = {}) {
   const server = new Server({
     config,
     directory,
-    places: { plan: planMachine(config, usualFacts), start },
+    launcher: { plan: planMachine(config, usualFacts), start },
     access: {
       client: async () => (world.hasLeader && roles.supernode?.values ? cluster : Promise.reject(unavailable)),
     },

@@ -1,4 +1,4 @@
-/** Starts each role at the place that the plan gives it. */
+/** Starts each role in the thread or process that the plan gives it. */
 import type { ChildProcess } from "node:child_process";
 import { release } from "node:os";
 import { MessageChannel, Worker } from "node:worker_threads";
@@ -25,13 +25,13 @@ import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
 import { faultsPerMapping, planMachine } from "../plan.js";
 import { dataNodeSettings } from "../role-settings.js";
-import type { Places } from "../roles.js";
+import type { Launcher } from "../roles.js";
 import type { DataDirectory } from "./data-directory.js";
 import { startHere } from "./start-here.js";
 
 const storage = "quorumfs-storage";
 
-export function systemPlaces(config: ServerConfig, directory: DataDirectory): Places {
+export function systemLauncher(config: ServerConfig, directory: DataDirectory): Launcher {
   const facts = {
     hasSuperNodeStore: directory.hasSuperNodeStore,
     hasSeveralStores: directory.has("datanode", "process-2"),
@@ -39,25 +39,25 @@ export function systemPlaces(config: ServerConfig, directory: DataDirectory): Pl
     isMemoryScarce,
     faultsPerMapping: faultsPerMapping(process.platform, release()),
   };
-  // Until an empty machine has found its cluster, the SuperNodes may change. No other role's place depends on them.
+  // Until an empty machine has found its cluster, the SuperNodes may change. No other role's isolation depends on them.
   const currentPlan = () => planMachine(config, facts);
   const dataNodes = () => binaryConfigOf(withDefaults(flags, dataNodeSettings(config)));
   const plan = currentPlan();
   // A gateway leaves this to the DataNode in its process.
-  if (plan.some(({ place }) => place === "children")) keepHeapHeadroom();
-  if (plan.every(({ place }) => place === "here")) claimMemoryLimit();
-  const isGatewayHere = plan.some(({ role, place }) => role === "s3" && place === "here");
+  if (plan.some(({ isolation }) => isolation === "children")) keepHeapHeadroom();
+  if (plan.every(({ isolation }) => isolation === "here")) claimMemoryLimit();
+  const isGatewayHere = plan.some(({ role, isolation }) => role === "s3" && isolation === "here");
   const environmentFor = (roles: readonly Role[]) =>
     isGatewayHere && roles.includes("datanode") ? onlyDataNodeEnvironment : {};
   const options = { clock: systemClock() };
   let thread: ((role: Role) => Carrier) | undefined;
   let sharedChild: ChildProcess | undefined;
-  const start: Places["start"] = (role, place, launch) => {
+  const start: Launcher["start"] = (role, isolation, launch) => {
     releaseBallastIfFull(config.dataDirectory);
     // A role that has failed here returns in a process of its own.
-    if (place !== "here") shareMemoryLimit();
-    const rolesThere = currentPlan().flatMap((planned) => (planned.place === place ? planned.role : []));
-    switch (place) {
+    if (isolation !== "here") shareMemoryLimit();
+    const rolesThere = currentPlan().flatMap((planned) => (planned.isolation === isolation ? planned.role : []));
+    switch (isolation) {
       case "here":
         return startHere(role, launch);
       case "thread":
