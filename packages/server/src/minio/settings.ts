@@ -276,9 +276,9 @@ function certificatesOf({ flags }: MinioCommand, { files, homeDirectory }: Minio
 /** @throws QuorumError `invalid_argument` if one of our variables in the environment file would change nothing */
 function requireEffect({ ours }: Variables, translated: ReadonlyMap<string, string>): void {
   const known = new Set([...Object.keys(serverFlags), "config"].map(environmentName));
-  for (const [name, { value, place }] of ours) {
-    if (!known.has(name)) throw invalidArgument(`${place} sets ${name}, which is no setting of quorumfs-server`);
+  for (const [name, { value, origin }] of ours) {
+    if (!known.has(name)) throw invalidArgument(`${origin} sets ${name}, which is no setting of quorumfs-server`);
     if ((translated.get(name) ?? value) === value) continue;
-    throw invalidArgument(`${place} sets ${name}, which MinIO's command and variables decide; use those, or a flag`);
+    throw invalidArgument(`${origin} sets ${name}, which MinIO's command and variables decide; use those, or a flag`);
   }
 }

@@ -26,8 +26,8 @@ export function isOff(value: string | undefined): boolean {
 export class Variables {
   /** Warnings about the environment file. */
   readonly notices: string[] = [];
-  /** The `QUORUMFS_*` variables in that file, by their full names. `place` names the line. */
-  readonly ours = new Map<string, { readonly value: string; readonly place: string }>();
+  /** The `QUORUMFS_*` variables in that file, by their full names. `origin` names the line. */
+  readonly ours = new Map<string, { readonly value: string; readonly origin: string }>();
   readonly #environment: Environment;
   readonly #files: LocalFiles;
   readonly #values = new Map<string, string>();
@@ -91,9 +91,9 @@ export class Variables {
   findFile(name: string): { readonly path: string; readonly text: string } | undefined {
     const path = this.take(name);
     if (path === undefined) return undefined;
-    for (const place of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
-      const text = readFrom(prefix + name, () => this.#files.read(place));
-      if (text !== undefined) return { path: place, text: text.trim() };
+    for (const origin of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
+      const text = readFrom(prefix + name, () => this.#files.read(origin));
+      if (text !== undefined) return { path: origin, text: text.trim() };
     }
     if (optionalFiles.includes(path)) return undefined;
     throw invalidArgument(`${prefix}${name} names ${path}, which does not exist`);
@@ -113,19 +113,20 @@ export class Variables {
   }
 
   /** Messages never quote the line, which may have a secret. */
-  #readLine(line: string, place: string): void {
+  #readLine(line: string, origin: string): void {
     if (line === "" || /^[#;]/.test(line)) return;
-    if (line.includes("\0")) throw invalidArgument(`${place} is not text in UTF-8; save the file in that encoding`);
+    if (line.includes("\0")) throw invalidArgument(`${origin} is not text in UTF-8; save the file in that encoding`);
     const [, name = "", text = ""] = /^(?:export\s+)?(\w[\w.-]*)\s*=(.*)$/s.exec(line) ?? [];
     const isKnown = name.startsWith(prefix) || name.startsWith(environmentPrefix);
     // A quoted value, such as a command, may contain anything.
     const rest = isKnown ? text.replace(/^\s*(["']).*?\1/, "") : text;
     const further = furtherVariable.exec(rest.replace(/\s#.*/, ""))?.[1];
-    if (further) throw invalidArgument(`${place} must have only one variable; give ${further}=VALUE a line of its own`);
+    if (further)
+      throw invalidArgument(`${origin} must have only one variable; give ${further}=VALUE a line of its own`);
     if (!isKnown) {
       const meant = /\b(MINIO|QUORUMFS)_\w+/i.exec(name || line)?.[0];
-      if (meant) throw invalidArgument(`${place} must have the form ${meant.toUpperCase()}=VALUE`);
-      this.notices.push(`${place} is ignored, because it sets no variable of MinIO or QuorumFS`);
+      if (meant) throw invalidArgument(`${origin} must have the form ${meant.toUpperCase()}=VALUE`);
+      this.notices.push(`${origin} is ignored, because it sets no variable of MinIO or QuorumFS`);
       return;
     }
     const whole = /^\s*(["']?)(.*)\1$/.exec(text)?.[2] ?? "";
@@ -141,8 +142,8 @@ export class Variables {
       : this.#values.get(name.slice(prefix.length));
     // To take the other value away could bring back the default password, or turn encryption off.
     if (value === "" && other)
-      throw invalidArgument(`${place} leaves ${name} empty, which is also set to a value; remove one of the two`);
-    if (isOurs) this.ours.set(name, { value, place });
+      throw invalidArgument(`${origin} leaves ${name} empty, which is also set to a value; remove one of the two`);
+    if (isOurs) this.ours.set(name, { value, origin });
     else this.#set(name, value.trim());
     if (value !== "") this.#inFile.add(name);
   }
