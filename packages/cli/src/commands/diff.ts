@@ -4,7 +4,7 @@ import { filterOf, filterOptions } from "../options/filter-options.js";
 import { printable } from "../output/wording.js";
 import { compare, type Comparison, singleFile } from "../sync/compare.js";
 import { type Pair, pairsOf } from "../sync/pairs.js";
-import { filesOf, localRootOf, placeOf } from "../sync/place.js";
+import { filesOf, localRootOf, sideOf } from "../sync/side.js";
 import { forEachFile, Reported } from "../transfer/for-each-file.js";
 import { allowLossOption, judgementOf } from "../transfer/judgement.js";
 import { linksOption } from "../transfer/local-file.js";
@@ -36,15 +36,15 @@ export const diff = command({
   ],
   async run({ operands: [from = "", to = ""], values }, context) {
     const judgement = judgementOf(context, values);
-    const places = { source: await placeOf(from), target: await placeOf(to) };
-    const options = { links: values.links, filter: await filterOf(context, values, await localRootOf(places)) };
+    const sides = { source: await sideOf(from), target: await sideOf(to) };
+    const options = { links: values.links, filter: await filterOf(context, values, await localRootOf(sides)) };
     const [source, target] = [await singleFile(context, from), await singleFile(context, to)];
     const isOnlyOneAFile = (source === undefined) !== (target === undefined);
     if (isOnlyOneAFile)
       throw invalidArgument(`${source ? from : to} is a file, but ${source ? to : from} is a directory`);
     const pairs: Iterable<Pair> | AsyncIterable<Pair> = source
       ? [{ kind: "pair", source, target }]
-      : pairsOf(filesOf(context, places.source, options), filesOf(context, places.target, options));
+      : pairsOf(filesOf(context, sides.source, options), filesOf(context, sides.target, options));
     const counts = { "only-source": 0, "only-target": 0, different: 0, same: 0 };
     const rows = context.printer.rows<Comparison>({
       line: ({ status, path, parts }) => `${marks[status]} ${printable(path)}${parts ? `  (${parts.join(", ")})` : ""}`,
@@ -54,7 +54,7 @@ export const diff = command({
     try {
       await forEachFile(sequential, pairs, {
         act: async (pair) => {
-          const comparison = await compare(context, { ...places, judgement }, pair);
+          const comparison = await compare(context, { ...sides, judgement }, pair);
           // Entries that `sync` skips, such as sockets, are not compared.
           if (!comparison) return;
           counts[comparison.status] += 1;

@@ -15,7 +15,7 @@ import { download, downloadResumably, downloadToOutput, makeMarkedDirectory } fr
 import { dryRunOption } from "../transfer/dry-run.js";
 import { preserveOption } from "../transfer/file-metadata.js";
 import { forEachFile } from "../transfer/for-each-file.js";
-import { checkDirectoryMarker, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
+import { checkDirectoryMarker, isDirectoryMarker, localPathBelow } from "../transfer/local-path.js";
 import { type RemoteFile, type Selection, selectRemote, splitRemote } from "../transfer/remote-files.js";
 import { findChosenVersions } from "../transfer/remote-versions.js";
 

@@ -2,8 +2,8 @@ import { formatBytes } from "@quorumfs/core";
 import { command } from "../command.js";
 import { linksOption } from "../transfer/local-file.js";
 import { mirror, type MirrorAction } from "../sync/mirror.js";
-import { checkPlaces, localRootOf, placeOf, requireFiles } from "../sync/place.js";
-import { confirmPlaces } from "../transfer/confirm-deletion.js";
+import { checkSides, localRootOf, sideOf, requireFiles } from "../sync/side.js";
+import { confirmSides } from "../transfer/confirm-deletion.js";
 import { dryRunOption } from "../transfer/dry-run.js";
 import { printable } from "../output/wording.js";
 import { filterOf, filterOptions } from "../options/filter-options.js";
@@ -55,12 +55,12 @@ export const sync = command({
   ],
   async run({ operands: [from = "", to = ""], values }, context) {
     const judgement = judgementOf(context, values);
-    const [source, target] = [await placeOf(from), await placeOf(to)];
-    await checkPlaces({ source, target });
+    const [source, target] = [await sideOf(from), await sideOf(to)];
+    await checkSides({ source, target });
     const canBeEmpty = values["allow-empty"];
     if (!canBeEmpty) await requireFiles(context, source);
     const isDryRun = values["dry-run"];
-    if (values.delete && !values.yes && !isDryRun) await confirmPlaces(context, { from, to });
+    if (values.delete && !values.yes && !isDryRun) await confirmSides(context, { from, to });
     const filter = await filterOf(context, values, await localRootOf({ source, target }));
     const summary = new Summary(isDryRun);
     const rows = context.printer.rows<MirrorAction>({ line: (action) => lineOf(action, isDryRun), under: "actions" });

@@ -7,10 +7,10 @@ import { notWhole } from "../transfer/judgement.js";
 import { directoryOf, isLocalPath, splitRemote } from "../transfer/remote-files.js";
 import { fileNamed } from "../transfer/search-remote.js";
 import type { Pair } from "./pairs.js";
-import { isMarkerOfDirectory, localTreeFile, remoteTreeFile, requireFiles } from "./place.js";
+import { isMarkerOfDirectory, localTreeFile, remoteTreeFile, requireFiles } from "./side.js";
 import { type AttributePart, cannotCompare, differingParts } from "./same-attributes.js";
 import { areIdentical } from "./same-content.js";
-import type { Place, TreeFile } from "./tree.js";
+import type { Side, TreeFile } from "./tree.js";
 
 export interface Comparison {
   readonly status: "only-source" | "only-target" | "different" | "same";
@@ -25,7 +25,7 @@ export interface Comparison {
 /** @returns undefined for entries that `sync` skips too: sockets, and markers of directories that exist */
 export async function compare(
   context: Context,
-  { judgement, ...places }: { readonly source: Place; readonly target: Place; readonly judgement: CopyJudgement },
+  { judgement, ...sides }: { readonly source: Side; readonly target: Side; readonly judgement: CopyJudgement },
   pair: Pair,
 ): Promise<Comparison | undefined> {
   switch (pair.kind) {
@@ -36,13 +36,13 @@ export async function compare(
     case "blocked":
       throw pair.problem;
     case "extra":
-      if (await isMarkerOfDirectory(places.source, pair.target)) return undefined;
+      if (await isMarkerOfDirectory(sides.source, pair.target)) return undefined;
       return { status: "only-target", path: pair.target.relative, targetSize: pair.target.size };
     case "pair": {
       const { source, target } = pair;
       const sourceFields = { path: source.relative, sourceSize: source.size };
       if (!target)
-        return (await isMarkerOfDirectory(places.target, source))
+        return (await isMarkerOfDirectory(sides.target, source))
           ? undefined
           : { status: "only-source", ...sourceFields };
       const fields = { ...sourceFields, targetSize: target.size };

@@ -16,23 +16,23 @@ import { download } from "../transfer/download.js";
 import { type FileMetadata, metadataAttributes, metadataDiffers, metadataOf } from "../transfer/file-metadata.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 import type { Links } from "../transfer/local-file.js";
-import { checkDirectoryMarker, isDirectoryMarker } from "../transfer/local-place.js";
+import { checkDirectoryMarker, isDirectoryMarker } from "../transfer/local-path.js";
 import type { FileMeter } from "../transfer/transfer-meter.js";
 import { forEachFile } from "../transfer/for-each-file.js";
 import { notWhole } from "../transfer/judgement.js";
 import { upload } from "../transfer/upload.js";
 import { type Pair, pairsOf } from "./pairs.js";
-import { addressIn, addressOfPlace, filesOf, isMarkerOfDirectory } from "./place.js";
+import { addressIn, addressOfSide, filesOf, isMarkerOfDirectory } from "./side.js";
 import { differingParts, withinTarget } from "./same-attributes.js";
 import { haveSameContent } from "./same-content.js";
-import type { LocalTreeFile, Place, RemoteTreeFile, TreeFile } from "./tree.js";
+import type { LocalTreeFile, Side, RemoteTreeFile, TreeFile } from "./tree.js";
 
 // Pending deletions are held in memory until the copies are done: about 100 MiB at worst.
 const deletionsMax = 500_000;
 
 export interface Mirror {
-  readonly source: Place;
-  readonly target: Place;
+  readonly source: Side;
+  readonly target: Side;
   /** Delete what the source does not have. */
   readonly deletesExtras: boolean;
   /** Allow an empty source to delete the whole target; otherwise that is an error. */
@@ -108,7 +108,7 @@ export async function mirror(context: Context, job: Mirror): Promise<void> {
     throw thrown;
   }
   if (!deletesExtras || context.stopping.aborted) return;
-  if (!job.canBeEmpty) extras.requireSource(addressOfPlace(source));
+  if (!job.canBeEmpty) extras.requireSource(addressOfSide(source));
   doneBefore = await forEachFile(context, extras.files, {
     doneBefore,
     act: (file) => remove(context, options, file),
@@ -337,7 +337,7 @@ function ifUnchanged(target: TreeFile | undefined): { readonly ifVersion: number
   return target?.kind === "remote" ? { ifVersion: target.version } : { ifAbsent: true };
 }
 
-function verbOf(source: TreeFile, target: Place): "upload" | "download" | "copy" {
+function verbOf(source: TreeFile, target: Side): "upload" | "download" | "copy" {
   if (source.kind === "local") return "upload";
   return target.kind === "local" ? "download" : "copy";
 }

@@ -2,7 +2,7 @@ import type { QuorumError } from "@quorumfs/core";
 import type { LocalFile } from "../transfer/local-file.js";
 
 /** Files below a local directory, or below a path in a bucket. */
-export type Place =
+export type Side =
   /** Absolute or relative to the process's directory. */
   | { readonly kind: "local"; readonly root: string }
   /** `prefix` is empty or ends with a slash. */

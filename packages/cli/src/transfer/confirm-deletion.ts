@@ -56,10 +56,10 @@ export async function confirmPatterns(
   );
 }
 
-/** For `sync --delete`. @throws QuorumError if a place may lack its path, unless the user confirms it on a terminal */
-export async function confirmPlaces(context: Context, { from, to }: { from: string; to: string }): Promise<void> {
+/** For `sync --delete`. @throws QuorumError if a side may lack its path, unless the user confirms it on a terminal */
+export async function confirmSides(context: Context, { from, to }: { from: string; to: string }): Promise<void> {
   // `./$DIR/` leaves two slashes, which mean the same to the system as one.
-  const suspicious = [to, from].find((place) => /^[^/]*\/+$/.test(place));
+  const suspicious = [to, from].find((side) => /^[^/]*\/+$/.test(side));
   if (suspicious === undefined || (await confirm(context, `Delete all files in ${to} that are not in ${from}?`)))
     return;
   const whole = suspicious.replace(/\/+$/, "") || "/.";

@@ -5,7 +5,7 @@ import { PartialDownload } from "../adapters/partial-download.js";
 import { type LocalState, makeDirectory, writeLocal } from "../adapters/write-local.js";
 import { type ByteRange, locateRange } from "../options/byte-range.js";
 import { type Context, readOptions } from "../context.js";
-import { checkDirectoryMarker } from "./local-place.js";
+import { checkDirectoryMarker } from "./local-path.js";
 import type { FileMeter } from "./transfer-meter.js";
 import { sizeText } from "../output/wording.js";
 import { metadataOf } from "./file-metadata.js";

@@ -6,7 +6,7 @@ import { QuorumError } from "@quorumfs/core";
 import * as fc from "fast-check";
 import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { pairsOf } from "../../src/sync/pairs.js";
-import { placeOf } from "../../src/sync/place.js";
+import { placeOf } from "../../src/sync/side.js";
 import type { TreeEntry } from "../../src/sync/tree.js";
 import { asOrdinaryUser } from "../fakes/ordinary-user.js";
 import { MemoryCluster } from "../fakes/memory-cluster.js";

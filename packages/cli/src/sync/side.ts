@@ -1,4 +1,4 @@
-/** Parses, validates and lists the two sides of `sync` and `diff`. Each is a place: a local directory or a prefix. */
+/** Parses, validates and lists the two sides of `sync` and `diff`. Each is a local directory or a prefix. */
 import { join } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
 import {
@@ -13,9 +13,9 @@ import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
 import type { Links, LocalFile } from "../transfer/local-file.js";
-import { isValidLocalPath, isDirectoryMarker, localPathBelow } from "../transfer/local-place.js";
+import { isValidLocalPath, isDirectoryMarker, localPathBelow } from "../transfer/local-path.js";
 import { directoryOf, isLocalPath, noFilesFound, pastGaps, splitRemote } from "../transfer/remote-files.js";
-import type { Place, TreeEntry, TreeFile } from "./tree.js";
+import type { Side, TreeEntry, TreeFile } from "./tree.js";
 import type { PathFilter } from "../transfer/path-filter.js";
 
 /** Divides a listing's page, so that no batch waits for the next one. */
@@ -27,7 +27,7 @@ const batchFilesMax = 100;
  *
  * @throws QuorumError `invalid_argument`
  */
-export async function placeOf(operand: string): Promise<Place> {
+export async function sideOf(operand: string): Promise<Side> {
   if (isLocalPath(operand)) return { kind: "local", root: operand };
   try {
     const { bucket, rest } = splitRemote(operand);
@@ -39,8 +39,8 @@ export async function placeOf(operand: string): Promise<Place> {
 }
 
 /** @throws QuorumError `invalid_argument`, `not_found` */
-export async function checkPlaces(places: { source: Place; target: Place }): Promise<void> {
-  const { source, target } = places;
+export async function checkSides(sides: { source: Side; target: Side }): Promise<void> {
+  const { source, target } = sides;
   if (source.kind === "local") {
     if (target.kind === "local") {
       throw invalidArgument(
@@ -58,11 +58,11 @@ export async function checkPlaces(places: { source: Place; target: Place }): Pro
   }
 }
 
-/** Rejects a remote place without files. It may be a typo, and syncing from it would delete the whole target. */
-export async function requireFiles(context: Context, place: Place): Promise<void> {
-  if (place.kind === "local") return;
+/** Rejects a remote side without files. It may be a typo, and syncing from it would delete the whole target. */
+export async function requireFiles(context: Context, side: Side): Promise<void> {
+  if (side.kind === "local") return;
   const cluster = await context.cluster();
-  const { bucket, prefix } = place;
+  const { bucket, prefix } = side;
   const options = { ...operationOptions(context), prefix, pageSize: 1 };
   for await (const _ of pastGaps(bucket, (gaps) => cluster.list(bucket, { ...options, ...gaps }))) return;
   throw noFilesFound(`${bucket}/${prefix}`, false);
@@ -76,7 +76,7 @@ async function requireDirectory(root: string, role: string): Promise<void> {
 }
 
 /** Rejects a remote operand that is also the name of a local directory, since the user may have meant that. */
-async function requireNoDirectory({ bucket, prefix }: Place & { kind: "remote" }): Promise<void> {
+async function requireNoDirectory({ bucket, prefix }: Side & { kind: "remote" }): Promise<void> {
   const text = `${bucket}/${prefix}`.replace(/\/$/, "");
   if (!(await isDirectory(text))) return;
   throw invalidArgument(
@@ -84,31 +84,31 @@ async function requireNoDirectory({ bucket, prefix }: Place & { kind: "remote" }
   );
 }
 
-/** Lists the files of a place in byte order of their relative paths, in batches. */
+/** Lists the files of a side in byte order of their relative paths, in batches. */
 export async function* filesOf(
   context: Context,
-  place: Place,
+  side: Side,
   { links, filter }: { readonly links: Links; readonly filter: PathFilter },
 ): AsyncGenerator<readonly TreeEntry[], void, undefined> {
-  if (place.kind === "remote") {
+  if (side.kind === "remote") {
     const gaps = new ListingGaps();
-    const options = { ...operationOptions(context), prefix: place.prefix, onGap: gaps.add };
+    const options = { ...operationOptions(context), prefix: side.prefix, onGap: gaps.add };
     const batch: TreeEntry[] = [];
-    for await (const file of (await context.cluster()).list(place.bucket, options)) {
+    for await (const file of (await context.cluster()).list(side.bucket, options)) {
       if (file.kind !== "file") continue;
-      const relative = file.path.slice(place.prefix.length);
-      // Skip the directory marker of the place itself.
+      const relative = file.path.slice(side.prefix.length);
+      // Skip the directory marker of the side itself.
       if (relative === "" && plaintextSizeOf(file) === 0) continue;
       if (filter.accepts(relative)) batch.push({ kind: "file", file: remoteTreeFile(file, relative) });
       if (batch.length === batchFilesMax) yield batch.splice(0);
     }
     for (const gap of gaps.all)
-      batch.push({ kind: "problem", relative: undefined, problem: gapError(place.bucket, [gap]) });
+      batch.push({ kind: "problem", relative: undefined, problem: gapError(side.bucket, [gap]) });
     yield batch;
     return;
   }
-  if (!(await statOf(place.root))) return;
-  for await (const batch of walkLocal({ root: place.root, links, filter }))
+  if (!(await statOf(side.root))) return;
+  for await (const batch of walkLocal({ root: side.root, links, filter }))
     yield batch.map((entry) => (entry.kind === "problem" ? entry : { kind: "file", file: localTreeFile(entry.file) }));
 }
 
@@ -123,26 +123,26 @@ export function remoteTreeFile(file: FileInfo, relative: string): TreeFile {
 }
 
 /** The local directory whose ignore file applies to both sides. */
-export async function localRootOf({ source, target }: { source: Place; target: Place }): Promise<string | undefined> {
-  const root = [source, target].find((place) => place.kind === "local")?.root;
+export async function localRootOf({ source, target }: { source: Side; target: Side }): Promise<string | undefined> {
+  const root = [source, target].find((side) => side.kind === "local")?.root;
   return root !== undefined && (await isDirectory(root)) ? root : undefined;
 }
 
 /**
- * Whether `file` is the marker of a directory that exists in a local place. Local trees list only files, so it has no
+ * Whether `file` is the marker of a directory that exists on a local side. Local trees list only files, so it has no
  * pair.
  */
-export async function isMarkerOfDirectory(place: Place, file: TreeFile): Promise<boolean> {
-  if (place.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
-  return file.size === 0 && isValidLocalPath(file.relative) && isDirectory(addressIn(place, file));
+export async function isMarkerOfDirectory(side: Side, file: TreeFile): Promise<boolean> {
+  if (side.kind !== "local" || file.kind !== "remote" || !isDirectoryMarker(file.relative)) return false;
+  return file.size === 0 && isValidLocalPath(file.relative) && isDirectory(addressIn(side, file));
 }
 
-export function addressOfPlace(place: Place): string {
-  return place.kind === "local" ? place.root : `${place.bucket}/${place.prefix}`;
+export function addressOfSide(side: Side): string {
+  return side.kind === "local" ? side.root : `${side.bucket}/${side.prefix}`;
 }
 
-/** The full name of a file in a place. @throws QuorumError `invalid_argument` if the name is not valid there */
-export function addressIn(place: Place, file: TreeFile): string {
-  if (place.kind === "remote") return `${place.bucket}/${place.prefix}${file.relative}`;
-  return file.kind === "local" ? join(place.root, file.relative) : localPathBelow(place.root, file);
+/** The full name of a file on a side. @throws QuorumError `invalid_argument` if the name is not valid there */
+export function addressIn(side: Side, file: TreeFile): string {
+  if (side.kind === "remote") return `${side.bucket}/${side.prefix}${file.relative}`;
+  return file.kind === "local" ? join(side.root, file.relative) : localPathBelow(side.root, file);
 }
