@@ -14,7 +14,7 @@ import type { Invocation, McCommand } from "./command.js";
 import { recordOf, type Remote } from "./remote.js";
 
 type Statement = Readonly<Record<string, unknown>>;
-type Place = Pick<Remote, "bucket" | "key">;
+type Scope = Pick<Remote, "bucket" | "key">;
 
 const policyBytesMax = 1024 * 1024;
 const query = { policy: "" };
@@ -83,24 +83,24 @@ function statementsOf(policy: Statement): Statement[] {
   return listOf(policy["Statement"]).filter(isRecord);
 }
 
-function statementsFor(permission: string, place: Place): Statement[] {
+function statementsFor(permission: string, scope: Scope): Statement[] {
   const [reads, writes] = ["download", "upload"].map((one) => permission === one || permission === "public");
   const allow = (Action: readonly string[], resource: string, more = {}): Statement[] =>
     Action.length > 0 ? [{ Effect: "Allow", Principal: { AWS: ["*"] }, Action, Resource: [resource], ...more }] : [];
-  const { bucketArn, objectsArn } = arnsOf(place);
+  const { bucketArn, objectsArn } = arnsOf(scope);
   const lists = reads ? ["s3:ListBucket"] : [];
-  const ofPrefix = { Condition: { StringEquals: { "s3:prefix": [place.key] } } };
+  const ofPrefix = { Condition: { StringEquals: { "s3:prefix": [scope.key] } } };
   const common = supportingActions.slice(0, writes ? 2 : reads ? 1 : 0);
   return [
-    ...allow(place.key === "" ? [...common, ...lists] : common, bucketArn),
-    ...allow(place.key === "" ? [] : lists, bucketArn, ofPrefix),
+    ...allow(scope.key === "" ? [...common, ...lists] : common, bucketArn),
+    ...allow(scope.key === "" ? [] : lists, bucketArn, ofPrefix),
     ...allow([...(reads ? ["s3:GetObject"] : []), ...(writes ? writing : [])], objectsArn),
   ];
 }
 
-/** As MinIO's client names it: by the longest prefix that covers the place. */
-function permissionOf(statements: readonly Statement[], place: Place): string {
-  const { objectsArn } = arnsOf(place);
+/** As MinIO's client names it: by the longest prefix that covers the scope. */
+function permissionOf(statements: readonly Statement[], scope: Scope): string {
+  const { objectsArn } = arnsOf(scope);
   const open = statements.filter((one) => isForEverybody(one) && one["Condition"] === undefined);
   const [closest] = open
     .flatMap((one) => listOf(one["Resource"]).map(String))
@@ -114,6 +114,6 @@ function permissionOf(statements: readonly Statement[], place: Place): string {
   return statements.length > 0 ? "custom" : "private";
 }
 
-function arnsOf({ bucket, key }: Place) {
+function arnsOf({ bucket, key }: Scope) {
   return { bucketArn: `arn:aws:s3:::${bucket}`, objectsArn: `arn:aws:s3:::${bucket}/${key}*` };
 }

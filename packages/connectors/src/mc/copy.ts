@@ -12,7 +12,7 @@ import { copyObject, type ObjectCopy, type RemoteObject, tagsIfOutdated } from "
 import { forEach, type Remote } from "./remote.js";
 
 /** An operand. Paths are relative to it as a folder; the empty path is the operand itself, as a file. */
-interface Place {
+interface Side {
   readonly isLocal: boolean;
   /** Its last part. */
   readonly name: string;
@@ -23,7 +23,7 @@ interface Place {
   isFolder(): Promise<boolean>;
   walk(): AsyncIterable<Entry>;
   nameOf(path: string): string;
-  /** Absent for a local place. */
+  /** Absent for a local side. */
   objectAt?(path: string): RemoteObject;
   read(path: string): Promise<ByteSource>;
   write(path: string, content: ByteSource, headers: S3Headers, size: number): Promise<unknown>;
@@ -39,7 +39,7 @@ export const copyCommands: readonly McCommand[] = [
     flags: ["recursive", "attr", ...lossFlags],
     async run(operands, mc) {
       const to = operands.at(-1) ?? "";
-      const target = await placeOf(to, mc);
+      const target = await sideOf(to, mc);
       // A key that may only write cannot list.
       const isIntoFolder =
         mc.has("recursive") || to.endsWith("/") || (await target.isFolder().catch(ignore("permission_denied")));
@@ -66,7 +66,7 @@ export const copyCommands: readonly McCommand[] = [
     operands: "SOURCE TARGET",
     flags: ["overwrite", "remove", "attr", ...lossFlags],
     async run([from = "", to = ""], mc) {
-      const target = await placeOf(to, mc);
+      const target = await sideOf(to, mc);
       const source = await sourceOf(from, target, mc);
       if (!(await source.isFolder())) throw missing(from, "is no folder");
       if (target.address.startsWith(source.address)) throw nested(to, from);
@@ -119,7 +119,7 @@ export function headersOf(name: string, mc: Invocation, ofSource: S3Headers = {}
 }
 
 /** An empty object whose key ends with a slash stands for a folder. It is copied only to a bucket. */
-async function* entriesFor(target: Place, source: Place, mc: Invocation): AsyncGenerator<Entry> {
+async function* entriesFor(target: Side, source: Side, mc: Invocation): AsyncGenerator<Entry> {
   for await (const entry of source.walk()) {
     const hasNoName = entry.path === "" || (target.isLocal && entry.path.endsWith("/"));
     if (!hasNoName) yield entry;
@@ -131,8 +131,8 @@ async function* entriesFor(target: Place, source: Place, mc: Invocation): AsyncG
 }
 
 interface Copy extends Pick<ObjectCopy, "mirrored"> {
-  readonly source: Place;
-  readonly target: Place;
+  readonly source: Side;
+  readonly target: Side;
   readonly entry: Entry;
   /** The path in the target. */
   readonly to: string;
@@ -175,19 +175,19 @@ async function copy(job: Copy, mc: Invocation): Promise<void> {
 }
 
 /** Between two local paths, one is probably an alias that was never set. */
-async function sourceOf(operand: string, target: Place, mc: Invocation): Promise<Place> {
-  const source = await placeOf(operand && !mc.find(operand) ? resolve(operand) : operand, mc);
+async function sourceOf(operand: string, target: Side, mc: Invocation): Promise<Side> {
+  const source = await sideOf(operand && !mc.find(operand) ? resolve(operand) : operand, mc);
   if (source.isLocal && target.isLocal) throw invalidArgument("neither side has an alias; add one with `mc alias set`");
   return source;
 }
 
-async function placeOf(operand: string, mc: Invocation): Promise<Place> {
+async function sideOf(operand: string, mc: Invocation): Promise<Side> {
   // A variable that a script has not set must not stand for the working directory.
   if (operand === "") throw invalidArgument("a path cannot be empty");
-  return mc.find(operand) ? remotePlace(await mc.remote(operand, "bucket")) : localPlace(operand);
+  return mc.find(operand) ? remoteSide(await mc.remote(operand, "bucket")) : localSide(operand);
 }
 
-function localPlace(root: string): Place {
+function localSide(root: string): Side {
   const nameOf = (path: string): string => {
     if (path.split("/").includes("..")) throw invalidArgument(`the key ${path} would leave ${root}`);
     return join(root, path);
@@ -210,7 +210,7 @@ function localPlace(root: string): Place {
   };
 }
 
-function remotePlace(remote: Remote): Place {
+function remoteSide(remote: Remote): Side {
   const { key, folder, objects } = remote;
   const keyOf = (path: string) => (path === "" ? key : folder + path);
   return {
