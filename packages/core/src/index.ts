@@ -361,7 +361,7 @@ export {
 } from "./content/envelope.js";
 export {
   blockBytes,
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   checkManifest,
   chunkBytesMax,
   type ChunkPiece,
@@ -375,7 +375,7 @@ export {
   firstPageIndex,
   type Manifest,
   manifestBytesMax,
-  pieceBytesMax,
+  fragmentBytesMax,
 } from "./content/manifest.js";
 export { MoveBudget } from "./content/move-budget.js";
 export { isOwnUpload, newOwnUpload, requestStemBytes } from "./content/own-upload.js";

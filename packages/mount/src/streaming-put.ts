@@ -4,7 +4,7 @@
  * can be repeated from it.
  */
 import type { FileInfo } from "@quorumfs/client";
-import { bulkPieceBytesMax, type ByteSink, chunkBytesMax, QuorumError } from "@quorumfs/core";
+import { bulkFragmentBytesMax, type ByteSink, chunkBytesMax, QuorumError } from "@quorumfs/core";
 import type { Draft, ReadBase } from "./draft.js";
 import { type Errno, refusalOf } from "./errno.js";
 import type { Call, Content } from "./remote.js";
@@ -12,7 +12,7 @@ import type { Call, Content } from "./remote.js";
 const noBase: ReadBase = () => Promise.reject(new Error("a sequential draft has no stored version to read"));
 
 // The last chunk waits until it is complete, and with encryption, so does the one before it.
-const heldBackBytesMax = 2 * chunkBytesMax + bulkPieceBytesMax;
+const heldBackBytesMax = 2 * chunkBytesMax + bulkFragmentBytesMax;
 
 export class StreamingPut {
   readonly #draft: Draft;

@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { blockBytes, chunkBytesMax, pieceBytesMax } from "@quorumfs/core";
+import { blockBytes, chunkBytesMax, fragmentBytesMax } from "@quorumfs/core";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { readBytesMin, ReadAhead, ReadShare } from "../../src/transfer/read/read-ahead.js";
 
@@ -33,5 +33,5 @@ test("a slow reader loses its read-ahead to a fast one, and then gets only what 
   await clock.advance(2000);
   expect(shareOf(budget).take(chunkBytesMax)).toBe(chunkBytesMax);
   slow.onRead();
-  expect([slow.take(chunkBytesMax), slow.take(chunkBytesMax)]).toEqual([pieceBytesMax, 0]);
+  expect([slow.take(chunkBytesMax), slow.take(chunkBytesMax)]).toEqual([fragmentBytesMax, 0]);
 });

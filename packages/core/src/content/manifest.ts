@@ -10,9 +10,9 @@ import { inlineBytesMax } from "../register/value.js";
 /** The size of a chunk; the last chunk of an upload may be shorter. */
 export const chunkBytesMax = 4 * 1024 * 1024;
 /** The most chunk data in one message, over gRPC and on slow links. */
-export const pieceBytesMax = 256 * 1024;
+export const fragmentBytesMax = 256 * 1024;
 /** The most chunk data in one message on a bulk connection. */
-export const bulkPieceBytesMax = 1024 * 1024;
+export const bulkFragmentBytesMax = 1024 * 1024;
 /** Checksums of a stored chunk are kept per block, so that a range read verifies only what it touches. */
 export const blockBytes = 64 * 1024;
 /** The largest manifest that a record keeps; beyond it the extents go into pages, which are chunks themselves. */

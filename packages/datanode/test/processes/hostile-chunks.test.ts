@@ -3,7 +3,14 @@ import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "@jest/globals";
 import type { QuorumFs } from "@quorumfs/client";
-import { type Channel, bulkPieceBytesMax, chunkBytesMax, pieceBytesMax, QuorumError, silentLog } from "@quorumfs/core";
+import {
+  type Channel,
+  bulkFragmentBytesMax,
+  chunkBytesMax,
+  fragmentBytesMax,
+  QuorumError,
+  silentLog,
+} from "@quorumfs/core";
 import { grpcNetwork } from "@quorumfs/rpc";
 import { type Cluster, mebibyte, same, sample, startCluster } from "@quorumfs/test-support";
 import { ChunkCaller } from "@quorumfs/test-support/chunk-caller";
@@ -55,7 +62,7 @@ describe.each([
   { transport: "a bulk connection, without waiting for proceed", isBulk: true, eager: true },
 ])("a chunk over $transport", ({ isBulk, eager }) => {
   const connect = async () => (isBulk ? newCaller().useBulkConnections() : newCaller());
-  const messageBytesMax = isBulk ? bulkPieceBytesMax : pieceBytesMax;
+  const messageBytesMax = isBulk ? bulkFragmentBytesMax : fragmentBytesMax;
   const content = sample(mebibyte + 5, 2);
   const halves = [content.subarray(0, 256 * 1024), content.subarray(256 * 1024)];
   const fragments = [

@@ -12,7 +12,7 @@
  * disk may still have it.
  */
 import type { Writable } from "node:stream";
-import { bulkPieceBytesMax, type ByteSink, type ByteSource, noop, QuorumError } from "@quorumfs/core";
+import { bulkFragmentBytesMax, type ByteSink, type ByteSource, noop, QuorumError } from "@quorumfs/core";
 import { plainBuffers } from "./buffer-pool.js";
 import { type HashAlgorithm, type StreamingHash, streamingHash } from "./hash-threads.js";
 import type { OpenFile } from "./quick-fs.js";
@@ -58,7 +58,7 @@ export function fileSource(
 ): ByteSource {
   return {
     async writeTo(sink) {
-      const buffer = plainBuffers.take(Math.min(bulkPieceBytesMax, length));
+      const buffer = plainBuffers.take(Math.min(bulkFragmentBytesMax, length));
       for (let done = 0; done < length;) {
         const wanted = Math.min(buffer.length, length - done);
         const { bytesRead } = await handle.read(buffer, 0, wanted, offset === undefined ? null : offset + done);
@@ -119,10 +119,12 @@ export function hashed(
       };
       // A thread gets a copy of each fragment, and content that is in memory comes as a single one.
       const passSlices = async (fragment: Uint8Array): Promise<void> => {
-        for (let at = 0; at < fragment.length; at += bulkPieceBytesMax)
-          await pass(fragment.subarray(at, at + bulkPieceBytesMax));
+        for (let at = 0; at < fragment.length; at += bulkFragmentBytesMax)
+          await pass(fragment.subarray(at, at + bulkFragmentBytesMax));
       };
-      await source.writeTo((fragment) => (fragment.length > bulkPieceBytesMax ? passSlices(fragment) : pass(fragment)));
+      await source.writeTo((fragment) =>
+        fragment.length > bulkFragmentBytesMax ? passSlices(fragment) : pass(fragment),
+      );
     },
   };
 }

@@ -13,7 +13,7 @@
 import type * as Ffi from "node:ffi";
 import { existsSync, readdirSync } from "node:fs";
 import { type OnReadOpts, type Server, Socket, type SocketConstructorOpts } from "node:net";
-import { bulkPieceBytesMax, noop } from "@quorumfs/core";
+import { bulkFragmentBytesMax, noop } from "@quorumfs/core";
 import { markReturned } from "./returned-bytes.js";
 
 /** The flags that V8 still reads after its start. */
@@ -160,7 +160,7 @@ let lentBuffer: Buffer | undefined;
  * By itself, Node.js allocates 64 KiB for each read, and so many fragments cost more than the bytes in them.
  */
 export function lendingReads(): { readonly onread: OnReadOpts } {
-  const buffer = (lentBuffer ??= Buffer.allocUnsafeSlow(bulkPieceBytesMax));
+  const buffer = (lentBuffer ??= Buffer.allocUnsafeSlow(bulkFragmentBytesMax));
   function callback(this: Socket, bytes: number): boolean {
     this.emit("data", buffer.subarray(0, bytes));
     markReturned(buffer.buffer, 0, bytes);

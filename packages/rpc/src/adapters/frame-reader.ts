@@ -1,4 +1,4 @@
-import { invalidArgument, pieceBytesMax, QuorumError } from "@quorumfs/core";
+import { invalidArgument, fragmentBytesMax, QuorumError } from "@quorumfs/core";
 import { pageBytes, plainBuffers } from "@quorumfs/platform";
 import { messageBytesMax } from "./limits.js";
 
@@ -9,7 +9,7 @@ export const frameHeaderBytes = 5;
  * Only messages about the size of a chunk fragment use pooled buffers. The others are votes, whose buffers are never
  * returned.
  */
-const isPooled = (length: number): boolean => length >= pieceBytesMax / 2 && length <= pieceBytesMax + pageBytes;
+const isPooled = (length: number): boolean => length >= fragmentBytesMax / 2 && length <= fragmentBytesMax + pageBytes;
 
 const noBytes = Buffer.alloc(0);
 

@@ -1,5 +1,5 @@
 import type { ChannelOptions } from "@grpc/grpc-js";
-import { bulkPieceBytesMax } from "@quorumfs/core";
+import { bulkFragmentBytesMax } from "@quorumfs/core";
 
 /** The largest message: 4 MiB of payload plus its envelope. Larger ones are refused, never buffered. */
 export const messageBytesMax = 4 * 1024 * 1024 + 64 * 1024;
@@ -39,7 +39,7 @@ export const connectionsMax = 4096;
 export const unsentFramesMax = 2;
 
 /** The largest message on a bulk connection: a fragment of a chunk and its checksums. */
-export const bulkMessageBytesMax = bulkPieceBytesMax + 4096;
+export const bulkMessageBytesMax = bulkFragmentBytesMax + 4096;
 /** Bulk connections from one channel. Calls beyond that share its HTTP/2 connection. */
 export const bulkConnectionsMax = 64;
 /** A client closes a bulk connection that has carried no call for this long. */

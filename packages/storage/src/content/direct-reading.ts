@@ -1,4 +1,4 @@
-import { bulkPieceBytesMax } from "@quorumfs/core";
+import { bulkFragmentBytesMax } from "@quorumfs/core";
 import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import type { OpenFile } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
@@ -61,7 +61,7 @@ export class DirectReader implements OpenFile {
   async #readUnaligned(target: Uint8Array, position: number): Promise<number> {
     const offsetInPage = position % pageBytes;
     const start = position - offsetInPage;
-    const buffer = alignedBuffers.take(bulkPieceBytesMax);
+    const buffer = alignedBuffers.take(bulkFragmentBytesMax);
     try {
       const blocks = buffer.subarray(0, Math.ceil((offsetInPage + target.length) / pageBytes) * pageBytes);
       const length = this.#noteEnd(start, await this.#options.file.read(blocks, start));

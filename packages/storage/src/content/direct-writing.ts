@@ -1,4 +1,4 @@
-import { assert, bulkPieceBytesMax } from "@quorumfs/core";
+import { assert, bulkFragmentBytesMax } from "@quorumfs/core";
 import { alignedBuffers, isAligned, pageBytes } from "@quorumfs/platform";
 import { closeUnwatched, done, lengthOf, type OpenFile, fragmentsAfter } from "./file-system.js";
 import { systemCodeOf } from "./system-error.js";
@@ -38,7 +38,7 @@ export class DirectWriter implements OpenFile {
       let pages = this.#bufferedBytes === 0 ? leadingPages(rest) : [];
       if (lengthOf(pages) >= directBytesMin) rest = fragmentsAfter(rest, lengthOf(pages));
       else {
-        const buffer = (this.#buffer ??= alignedBuffers.take(bulkPieceBytesMax));
+        const buffer = (this.#buffer ??= alignedBuffers.take(bulkFragmentBytesMax));
         rest = this.#collect(rest, buffer);
         if (this.#bufferedBytes < buffer.length) return;
         this.#bufferedBytes = 0;

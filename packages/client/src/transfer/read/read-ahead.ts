@@ -9,21 +9,28 @@
  * While memory is short, downloads also take turns to request more. A thousand requests at once would all be late, be
  * hedged, and delay the client's votes until they time out.
  */
-import { blockBytes, bulkPieceBytesMax, chunkBytesMax, type Clock, pieceBytesMax, Semaphore } from "@quorumfs/core";
+import {
+  blockBytes,
+  bulkFragmentBytesMax,
+  chunkBytesMax,
+  type Clock,
+  fragmentBytesMax,
+  Semaphore,
+} from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
 
 /** The limit for one download. More would be no faster while round trips take less than 20 ms. */
 export const downloadBytesMax = withinMemoryLimit(3) * chunkBytesMax;
 export const readAheadBytesMax = withinMemoryLimit(16) * chunkBytesMax;
 /** What a download may request when the budget is used up. Beyond `overdraftBytesMax`, it gets only one block. */
-export const readBytesMin = bulkPieceBytesMax;
+export const readBytesMin = bulkFragmentBytesMax;
 const overdraftBytesMax = readAheadBytesMax / 2;
 const crowdedBytes = withinMemoryLimit(8) * chunkBytesMax;
 /** A reader that has not asked for more for this long may lose its read-ahead. */
 const awayMs = 250;
 const turnsMax = 32;
 /** The sizes of pooled buffers. A request between two of them would occupy the larger one. */
-const requestSizes = [chunkBytesMax, 2 * bulkPieceBytesMax, bulkPieceBytesMax];
+const requestSizes = [chunkBytesMax, 2 * bulkFragmentBytesMax, bulkFragmentBytesMax];
 
 /** One download's part of the budget. */
 export class ReadShare {
@@ -58,7 +65,7 @@ export class ReadShare {
     const isIdle = this.#reservedBytes === 0 && this.#awaySinceMs === undefined;
     const windowBytes = budget.isShort ? this.#windowBytes : downloadBytesMax;
     // Smaller requests than this would cost more than the bytes that they save.
-    const requestBytes = requestSizes.find((size) => size <= windowBytes) ?? pieceBytesMax;
+    const requestBytes = requestSizes.find((size) => size <= windowBytes) ?? fragmentBytesMax;
     let bytes = Math.min(wantedBytes, requestBytes);
     if (!isIdle && (this.#reservedBytes + bytes > windowBytes || budget.turns.taken === turnsMax)) return 0;
     if (!budget.makeRoom(bytes, this)) {

@@ -1,4 +1,11 @@
-import { bulkPieceBytesMax, type Clock, type Duplex, pieceBytesMax, QuorumError, unavailable } from "@quorumfs/core";
+import {
+  bulkFragmentBytesMax,
+  type Clock,
+  type Duplex,
+  fragmentBytesMax,
+  QuorumError,
+  unavailable,
+} from "@quorumfs/core";
 import {
   type ChunkHeader,
   ChunkServiceService,
@@ -58,7 +65,7 @@ export class ChunkWrite {
       if (!this.#ended) this.#end(this.#failureOf(error));
     });
     const { isBulk = false } = this.#stream;
-    this.#fragmentBytes = isBulk && peer.isFast ? bulkPieceBytesMax : pieceBytesMax;
+    this.#fragmentBytes = isBulk && peer.isFast ? bulkFragmentBytesMax : fragmentBytesMax;
     // A chunk that fits in one piece is sent at once, without first asking whether the replica needs it.
     const isEager = isBulk && bytes.length <= this.#fragmentBytes;
     this.#stream.write({ part: { $case: "header", value: isEager ? { ...header, eager: true } : header } });

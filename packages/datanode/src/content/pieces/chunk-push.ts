@@ -1,10 +1,10 @@
 import {
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   type CancelSignal,
   type Channel,
   type Clock,
   noop,
-  pieceBytesMax,
+  fragmentBytesMax,
   QuorumError,
 } from "@quorumfs/core";
 import { ChunkServiceService } from "@quorumfs/proto";
@@ -71,7 +71,7 @@ export async function pushChunk(options: ChunkPushOptions): Promise<void> {
     const { size, checksum: crc32c } = content;
     // Only a shard has `whole`: the size and block checksums of the chunk that it belongs to.
     const whole = content.whole && { size: content.whole.size, blockCrc32c: [...content.whole.blocks] };
-    const fragmentBytes = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
+    const fragmentBytes = stream.isBulk ? bulkFragmentBytesMax : fragmentBytesMax;
     stream.write({ part: { $case: "header", value: { ...key, size, crc32c, whole, freesSpace } } });
     await until(() => steps.length > 0);
     if (steps.shift() === "stored") return stream.end();

@@ -1,6 +1,6 @@
 import {
   blockBytes,
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   type CancelSignal,
   checksumOfBlocks,
   type ChunkRange,
@@ -152,7 +152,7 @@ export class PiecePeers {
     const filler = new RangeFiller(destination);
     const range = { offset: destination.offset, length: destination.target.length };
     if (this.#options.isLocal(node)) {
-      for await (const fragment of this.#options.chunks.read(key, range, bulkPieceBytesMax)) {
+      for await (const fragment of this.#options.chunks.read(key, range, bulkFragmentBytesMax)) {
         filler.take(fragment);
         fragment.release?.();
       }

@@ -1,9 +1,9 @@
 import {
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   chunkBytesMax,
   invalidArgument,
   noop,
-  pieceBytesMax,
+  fragmentBytesMax,
   QuorumError,
   type Semaphore,
   type ServedDuplex,
@@ -94,7 +94,7 @@ export class ReadCall {
     const { stream, slowCalls } = this.#options;
     const isLarge = request.largePieces && stream.isBulk && reads.taken <= largeReadsMax;
     const stopWatchingPace = slowCalls.watch({
-      bytes: isLarge || mayAssemble ? chunkBytesMax : 4 * pieceBytesMax,
+      bytes: isLarge || mayAssemble ? chunkBytesMax : 4 * fragmentBytesMax,
       isWaitingForCaller: () => this.#watch.isWaiting,
       releaseSlot,
     });
@@ -105,7 +105,7 @@ export class ReadCall {
     this.#mayHandOver = !mayAssemble;
     // The check is a third of this thread's time for a large read, and a gateway may have more threads.
     const isUnverified = request.callerVerifies === true && stream.handOver !== undefined;
-    this.#fragments = read(isLarge ? bulkPieceBytesMax : pieceBytesMax, { isUnverified })[Symbol.asyncIterator]();
+    this.#fragments = read(isLarge ? bulkFragmentBytesMax : fragmentBytesMax, { isUnverified })[Symbol.asyncIterator]();
     this.#advance();
   }
 

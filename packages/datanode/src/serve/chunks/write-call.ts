@@ -1,11 +1,11 @@
 import {
   blockBytes,
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   type CancelSignal,
   type Clock,
   invalidArgument,
   noop,
-  pieceBytesMax,
+  fragmentBytesMax,
   type QuorumError,
   type ServedDuplex,
   unavailable,
@@ -54,7 +54,7 @@ export interface WriteCallOptions extends CallOptions {
 export class WriteCall {
   readonly #options: WriteCallOptions;
   readonly #watch: ProgressWatch;
-  readonly #pieceBytesMax: number;
+  readonly #fragmentBytesMax: number;
   #header: ChunkHeader | undefined;
   #chunk: ChunkWrite | undefined;
   #receivedBytes = 0;
@@ -73,7 +73,7 @@ export class WriteCall {
   constructor(options: WriteCallOptions) {
     this.#options = options;
     const { stream, signal, clock } = options;
-    this.#pieceBytesMax = stream.isBulk ? bulkPieceBytesMax : pieceBytesMax;
+    this.#fragmentBytesMax = stream.isBulk ? bulkFragmentBytesMax : fragmentBytesMax;
     this.#reportedAtMs = clock.nowMs();
     this.#watch = new ProgressWatch({
       clock,
@@ -121,7 +121,7 @@ export class WriteCall {
     if (this.#ended) return void chunk.discard();
     if (this.#halfClosed) return this.#fail(corruptedInTransit(`expected ${header.size} bytes, got 0`));
     this.#stopWatchingPace = slowCalls.watch({
-      bytes: Math.min(header.size + blockBytes, bulkPieceBytesMax),
+      bytes: Math.min(header.size + blockBytes, bulkFragmentBytesMax),
       isWaitingForCaller: () => this.#watch.isWaiting && !this.#isWriting,
       releaseSlot: () => {
         this.#isSlow = true;
@@ -137,8 +137,8 @@ export class WriteCall {
     const chunk = this.#chunk;
     if (!this.#header || !chunk)
       return this.#fail(invalidArgument("wait for proceed from the server before sending bytes"));
-    if (data.length > this.#pieceBytesMax)
-      return this.#fail(invalidArgument(`a message can have at most ${this.#pieceBytesMax} bytes`));
+    if (data.length > this.#fragmentBytesMax)
+      return this.#fail(invalidArgument(`a message can have at most ${this.#fragmentBytesMax} bytes`));
     this.#receivedBytes += data.length;
     const { size } = this.#header;
     if (this.#receivedBytes > size) return this.#fail(invalidArgument(`got more than the expected ${size} bytes`));

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import {
   blockBytes,
-  bulkPieceBytesMax,
+  bulkFragmentBytesMax,
   checksumOfBlocks,
   type ContentFiles,
   GenerationCache,
@@ -128,7 +128,7 @@ export class ChunkReader {
     const onDamage = (): never => {
       throw new QuorumError({ code: "corrupt", message: "the file is damaged" });
     };
-    const cursor = { keyBytes, row, start: 0, end: size, fragmentBytes: bulkPieceBytesMax, bypassCache, onDamage };
+    const cursor = { keyBytes, row, start: 0, end: size, fragmentBytes: bulkFragmentBytesMax, bypassCache, onDamage };
     const blocks: number[] = [];
     while (cursor.start < size) {
       const fragment = (await this.#nextFragment(cursor).catch(unlessUnreadable))?.value;
@@ -184,7 +184,7 @@ export class ChunkReader {
     const end = length === 0 ? size : Math.min(size, offset + length);
     const start = offset - (offset % blockBytes);
     // Use the page cache at the start of a file and after a seek: the reader is waiting, and may not want the rest.
-    const isStreaming = key.index > 0 && start === 0 && end >= bulkPieceBytesMax;
+    const isStreaming = key.index > 0 && start === 0 && end >= bulkFragmentBytesMax;
     const onDamage = (readRow: ChunkRow): ChunkRow => {
       const currentRow = this.#rowOf(key, keyBytes);
       if (isReplaced(readRow, currentRow)) return currentRow;

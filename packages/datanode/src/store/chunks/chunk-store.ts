@@ -12,7 +12,7 @@ import {
   type CancelSignal,
   type ChunkRange,
   pause,
-  pieceBytesMax,
+  fragmentBytesMax,
   QuorumError,
 } from "@quorumfs/core";
 import type { ChunkSpace, StoredShard } from "@quorumfs/proto";
@@ -248,7 +248,7 @@ export class ChunkStore {
   read(
     key: ChunkKey,
     range: { readonly offset: number; readonly length: number },
-    fragmentBytes = pieceBytesMax,
+    fragmentBytes = fragmentBytesMax,
     { isUnverified = false } = {},
   ): AsyncIterableIterator<StoredFragment> {
     return this.#parts.reader.read(key, range, { fragmentBytes, isUnverified });

@@ -3,12 +3,12 @@
  * of its own thread when it is given back. So no memory is ever visible to both.
  */
 import type { MessagePort } from "node:worker_threads";
-import { bulkPieceBytesMax } from "@quorumfs/core";
+import { bulkFragmentBytesMax } from "@quorumfs/core";
 import { plainBuffers } from "@quorumfs/platform";
 import type { End, EndCodec } from "./call.js";
 
 /** A call stops sending while this much waits at the other thread. As in HTTP/2, half of it is confirmed at a time. */
-const windowBytes = 2 * bulkPieceBytesMax;
+const windowBytes = 2 * bulkFragmentBytesMax;
 /** What a message counts for besides its bytes. */
 const messageBytes = 256;
 
