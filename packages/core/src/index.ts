@@ -364,7 +364,7 @@ export {
   bulkFragmentBytesMax,
   checkManifest,
   chunkBytesMax,
-  type ChunkPiece,
+  type ChunkRef,
   type ChunkRange,
   chunkRangesOf,
   chunksOf,

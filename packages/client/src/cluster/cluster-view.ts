@@ -6,7 +6,7 @@ import {
   type BucketStore,
   chunkAssignmentOf,
   chunkPartition,
-  type ChunkPiece,
+  type ChunkRef,
   completeQuorum,
   countAble,
   distinctQuorums,
@@ -123,7 +123,7 @@ export class ClusterView {
   /** The shards that may stand in for a new chunk's copies; undefined if none may. */
   shardsAtOnce(
     bucket: string,
-    chunk: Pick<ChunkPiece, "upload" | "index" | "bytes">,
+    chunk: Pick<ChunkRef, "upload" | "index" | "bytes">,
   ): readonly ShardLocation[] | undefined {
     const store = this.#buckets.get(bucket)?.store;
     if (!store) return undefined;
@@ -154,7 +154,7 @@ export class ClusterView {
    */
   shardRoute(
     file: { readonly bucket: number; readonly ageMs: number },
-    chunkRef: ChunkPiece,
+    chunkRef: ChunkRef,
     offset: number,
   ): ShardRoute | undefined {
     const store = this.#stores.get(file.bucket);

@@ -46,7 +46,7 @@ export interface Manifest {
 }
 
 /** One chunk of a file. */
-export interface ChunkPiece {
+export interface ChunkRef {
   readonly upload: Uint8Array;
   readonly index: number;
   readonly bytes: number;
@@ -75,7 +75,7 @@ export function extentsBytes(extents: readonly Extent[]): number {
 export function* chunksOf(
   extents: readonly Extent[],
   range: { readonly offset: number; readonly length: number },
-): Generator<ChunkPiece, void, undefined> {
+): Generator<ChunkRef, void, undefined> {
   const end = range.offset + range.length;
   let { index, start } = seek(extents, range.offset);
   for (let extent = extents[index]; extent; extent = extents[++index]) {
@@ -87,9 +87,9 @@ export function* chunksOf(
     for (let position = skippedChunks; position < checksums.length; position += 1) {
       const fileOffset = start + position * chunkBytes;
       if (fileOffset >= end) return;
-      const pieceBytes = position === checksums.length - 1 ? lastBytes : chunkBytes;
-      if (fileOffset + pieceBytes <= range.offset) continue;
-      yield { upload, index: first + position, bytes: pieceBytes, checksum: checksums[position] ?? 0, fileOffset };
+      const bytes = position === checksums.length - 1 ? lastBytes : chunkBytes;
+      if (fileOffset + bytes <= range.offset) continue;
+      yield { upload, index: first + position, bytes: bytes, checksum: checksums[position] ?? 0, fileOffset };
     }
     start += bytes;
   }

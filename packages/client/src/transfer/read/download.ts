@@ -5,7 +5,7 @@
 import {
   assert,
   blockBytes,
-  type ChunkPiece,
+  type ChunkRef,
   chunksOf,
   type Extent,
   type Manifest,
@@ -52,7 +52,7 @@ export interface DownloadOptions extends ChunkedFile, TransferScope {
 
 interface ChunkRemainder {
   /** Describes the whole chunk; `offset` and `end` are positions in it. */
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   offset: number;
   readonly end: number;
 }
@@ -63,7 +63,7 @@ export class Download {
   readonly #share: ReadShare;
   /** The offset in the file of the next byte to deliver. */
   #position: number;
-  #chunks: Iterator<ChunkPiece, void, undefined>;
+  #chunks: Iterator<ChunkRef, void, undefined>;
   /** The part of the current chunk that has not been requested yet. */
   #remainder: ChunkRemainder | undefined;
   /** In file order; the first is being read. */
@@ -232,7 +232,7 @@ export class Download {
   }
 
   #startRead(
-    chunkRef: ChunkPiece,
+    chunkRef: ChunkRef,
     span: ChunkSpan,
     route: ShardRoute | undefined,
     sources: ShardSources | undefined,

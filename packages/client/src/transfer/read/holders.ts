@@ -1,5 +1,5 @@
 /** Decides which DataNode to ask for a chunk, and when to ask a second one. */
-import type { ChunkPiece } from "@quorumfs/core";
+import type { ChunkRef } from "@quorumfs/core";
 import type { ShardRoute } from "../../cluster/shard-route.js";
 import type { BulkPeer } from "../../routing/bulk-peer.js";
 import { Latency } from "../../routing/latency.js";
@@ -18,7 +18,7 @@ const hedgesPerRead = 0.1;
 const initialHedges = 2;
 
 interface WantedChunk {
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   readonly route: ShardRoute | undefined;
 }
 

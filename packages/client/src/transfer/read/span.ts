@@ -2,7 +2,7 @@
  * Reads a byte range of one chunk from any of its replicas, or from the holders of its shards. If one dies, stalls or
  * sends corrupt data, another takes over after the last verified byte.
  */
-import { assert, type CancelTimer, type ChunkPiece, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { assert, type CancelTimer, type ChunkRef, type NodeFailure, QuorumError } from "@quorumfs/core";
 import type { ShardRoute } from "../../cluster/shard-route.js";
 import { backoffMs } from "../../retry/backoff.js";
 import type { Target } from "../../routing/target.js";
@@ -24,7 +24,7 @@ export interface SpanReadOptions {
   readonly name: string;
   readonly owner: ChunkOwner;
   /** Describes the whole chunk; `span` is the part of it to read. */
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   readonly span: ChunkSpan;
   /**
    * For a chunk stored as shards: which nodes hold the span (`direct`), and which would have to rebuild it

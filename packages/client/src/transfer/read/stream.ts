@@ -1,4 +1,4 @@
-import { blockBytes, type ChunkPiece, type Clock, type Duplex, QuorumError, combineCrc32c } from "@quorumfs/core";
+import { blockBytes, type ChunkRef, type Clock, type Duplex, QuorumError, combineCrc32c } from "@quorumfs/core";
 import { ChunkServiceService, type ReadChunkRequest, type ReadChunkResponse } from "@quorumfs/proto";
 import { crc32c } from "@quorumfs/platform";
 import type { BulkPeer } from "../../routing/bulk-peer.js";
@@ -7,7 +7,7 @@ import type { ChunkOwner } from "../context.js";
 export interface ChunkStreamOptions {
   readonly peer: BulkPeer;
   readonly owner: ChunkOwner;
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   /** The requested byte range of the chunk. */
   readonly span: ChunkSpan;
   readonly clock: Clock;
@@ -149,13 +149,13 @@ export interface ChunkSpan {
 }
 
 export class BlockCheck {
-  readonly #chunk: ChunkPiece;
+  readonly #chunk: ChunkRef;
   readonly #span: ChunkSpan;
   #checksums: readonly number[] | undefined;
   /** The offset in the chunk of the next byte to deliver. */
   #position: number;
 
-  constructor(chunk: ChunkPiece, span: ChunkSpan) {
+  constructor(chunk: ChunkRef, span: ChunkSpan) {
     this.#chunk = chunk;
     this.#span = span;
     this.#position = span.offset;

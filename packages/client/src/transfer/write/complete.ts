@@ -1,7 +1,7 @@
 /** The last step of an upload in parts: the vote on a version that references their chunks in the order given. */
 import { createHash } from "node:crypto";
 import {
-  type ChunkPiece,
+  type ChunkRef,
   type Extent,
   extentsBytes,
   firstPageIndex,
@@ -71,7 +71,7 @@ async function voteOnParts(
     return commit(context, upload, { ...content, mutation, timeoutMs, signal, repair, hasUnusedChunks: true });
   };
   let lostError: QuorumError | undefined;
-  const onLost = (chunkRef: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError =>
+  const onLost = (chunkRef: ChunkRef, unreachable: readonly NodeFailure[]): QuorumError =>
     (lostError = errorForLostChunk(scope.name, { parts, extents, chunkRef, unreachable }));
   try {
     return await attempt(call.mutation, (ownExtents) => repairChunks(context, upload, ownExtents, onLost));
@@ -135,7 +135,7 @@ function errorForLostChunk(
   missing: {
     readonly parts: readonly UploadedPart[];
     readonly extents: readonly Extent[];
-    readonly chunkRef: ChunkPiece;
+    readonly chunkRef: ChunkRef;
     readonly unreachable: readonly NodeFailure[];
   },
 ): QuorumError {

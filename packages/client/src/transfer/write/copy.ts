@@ -4,7 +4,7 @@
  */
 import {
   chunkBytesMax,
-  type ChunkPiece,
+  type ChunkRef,
   chunksOf,
   type Extent,
   parseFileName,
@@ -105,8 +105,8 @@ export async function copyFile(
 }
 
 function* withIndices(
-  chunkRefs: Iterable<ChunkPiece>,
-): Generator<{ readonly chunkRef: ChunkPiece; readonly index: number }> {
+  chunkRefs: Iterable<ChunkRef>,
+): Generator<{ readonly chunkRef: ChunkRef; readonly index: number }> {
   let index = 0;
   for (const chunkRef of chunkRefs) yield { chunkRef, index: index++ };
 }
@@ -129,7 +129,7 @@ const callTimeoutMsMax = 10_000;
 export interface ChunkCopy {
   readonly source: ChunkedFile;
   /** The chunk of `source` to copy. */
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   /** The new chunk's index within the upload. */
   readonly index: number;
 }

@@ -4,7 +4,7 @@
  * the source again.
  */
 import {
-  type ChunkPiece,
+  type ChunkRef,
   type ChunkRange,
   chunksOf,
   type Extent,
@@ -26,7 +26,7 @@ import type { Upload } from "./upload.js";
 const fruitlessRepairsMax = 2;
 
 /** Builds the error for a chunk that no DataNode has. `unreachable` lists the nodes that did not answer. */
-export type LostChunkErrorFactory = (chunkRef: ChunkPiece, unreachable: readonly NodeFailure[]) => QuorumError;
+export type LostChunkErrorFactory = (chunkRef: ChunkRef, unreachable: readonly NodeFailure[]) => QuorumError;
 
 /**
  * @param extents of this upload
@@ -75,7 +75,7 @@ export function* batchesOf(extents: readonly Extent[]): Generator<readonly Exten
 interface UnderReplicatedChunk {
   readonly extent: Extent;
   /** The whole chunk's index, size and checksum, without its content. */
-  readonly chunkRef: ChunkPiece;
+  readonly chunkRef: ChunkRef;
   /** The nodes that answered have neither a copy nor enough shards. */
   readonly isLost: boolean;
 }
@@ -158,7 +158,7 @@ export async function downloadChunk(
   context: TransferContext,
   upload: Upload,
   source: ChunkedFile,
-  { bytes, fileOffset }: ChunkPiece,
+  { bytes, fileOffset }: ChunkRef,
 ): Promise<ChunkBuffer> {
   const { timeoutMs, lifetime } = upload.options;
   const buffer = await upload.buffer(bytes);
@@ -172,7 +172,7 @@ export async function downloadChunk(
   }
 }
 
-function lostChunkError(upload: Upload, { index }: ChunkPiece, unreachable: readonly NodeFailure[]): QuorumError {
+function lostChunkError(upload: Upload, { index }: ChunkRef, unreachable: readonly NodeFailure[]): QuorumError {
   return new QuorumError({
     code: "unavailable",
     message:

@@ -5,7 +5,7 @@
 import {
   type CancelSignal,
   checkManifest,
-  type ChunkPiece,
+  type ChunkRef,
   chunksOf,
   type Extent,
   extentBytes,
@@ -80,7 +80,7 @@ export class ManifestPages {
   }
 
   /** Reads from the first node that has a matching copy, normally a replica. */
-  async #readPage(owner: FileOwner, page: ChunkPiece, target: Uint8Array, signal: CancelSignal): Promise<void> {
+  async #readPage(owner: FileOwner, page: ChunkRef, target: Uint8Array, signal: CancelSignal): Promise<void> {
     let lastError: QuorumError | undefined;
     for (const node of [...this.#locations.nearestFirst(page), ...this.#locations.elsewhere(page)]) {
       try {

@@ -8,7 +8,7 @@
 import {
   blockOf,
   type CancelSignal,
-  type ChunkPiece,
+  type ChunkRef,
   chunksOf,
   type Extent,
   extentsBytes,
@@ -203,7 +203,7 @@ export class LossReport {
     return bytes;
   }
 
-  async #isReadable(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
+  async #isReadable(owner: FileOwner, chunk: ChunkRef, signal: CancelSignal): Promise<boolean> {
     const { store, clock } = this.#options;
     const { view } = store;
     const key = { owner, upload: chunk.upload, index: chunk.index };
@@ -235,7 +235,7 @@ export class LossReport {
   }
 
   /** Reads from the nodes that a client would ask: the first block, or all of a copy in which damage has been found. */
-  async #hasCopy(owner: FileOwner, chunk: ChunkPiece, signal: CancelSignal): Promise<boolean> {
+  async #hasCopy(owner: FileOwner, chunk: ChunkRef, signal: CancelSignal): Promise<boolean> {
     const { store, pieces, locations } = this.#options;
     const { layout, nodes } = store.view;
     const otherNodes = locations.elsewhere(chunk).filter((node) => nodes.get(node)?.state !== "down");

@@ -1,7 +1,7 @@
 /** Counts, for each DataNode, how many of a file's chunks it should have and how many it has. */
 import {
   type CancelSignal,
-  type ChunkPiece,
+  type ChunkRef,
   type Clock,
   type Extent,
   groupBy,
@@ -77,7 +77,7 @@ export async function takeChunkCensus(options: CensusOptions, file: CensusFile, 
 
 async function countOnNodes(
   { pieces }: CensusOptions,
-  { file, batch, heldChunks }: { file: CensusFile; batch: readonly ChunkPiece[]; heldChunks: Map<NodeId, HeldChunks> },
+  { file, batch, heldChunks }: { file: CensusFile; batch: readonly ChunkRef[]; heldChunks: Map<NodeId, HeldChunks> },
   signal: CancelSignal,
 ): Promise<void> {
   const { view, bucket, path, unreachableNodes } = file;

@@ -1,7 +1,7 @@
 /** Counts the pieces of a file in an erasure-coded bucket, whose chunks may be copies, shards, or in conversion. */
 import {
   type CancelSignal,
-  type ChunkPiece,
+  type ChunkRef,
   groupBy,
   includesPiece,
   type NodeId,
@@ -40,7 +40,7 @@ export interface PieceCensusOptions {
 
 interface Chunk extends ChunkKey {
   /** The chunk as the manifest describes it. */
-  readonly expected: ChunkPiece;
+  readonly expected: ChunkRef;
   readonly askedNodes: Set<NodeId>;
   readonly held: ReportedPiece[];
 }
@@ -60,7 +60,7 @@ export class PieceCensus {
     return this.#protection;
   }
 
-  async count(fileChunks: readonly ChunkPiece[]): Promise<void> {
+  async count(fileChunks: readonly ChunkRef[]): Promise<void> {
     const { view, owner } = this.#options;
     const chunks = fileChunks.map((expected): Chunk => ({
       owner,

@@ -2,7 +2,7 @@
 import {
   type CancelSignal,
   CancelSource,
-  type ChunkPiece,
+  type ChunkRef,
   type Clock,
   type Electorate,
   type Extent,
@@ -70,7 +70,7 @@ export class DurabilityCheck {
     return hasQuorum(voters, "write", (node) => holders.includes(node));
   }
 
-  #checkBatch(file: CheckedFile, refs: readonly ChunkPiece[], signal: CancelSignal): Promise<void> {
+  #checkBatch(file: CheckedFile, refs: readonly ChunkRef[], signal: CancelSignal): Promise<void> {
     const { pieces: holders, store } = this.#options;
     return new Promise((resolve, reject) => {
       const round = new Round({ view: store.view, bucket: file.bucket, refs });
@@ -126,7 +126,7 @@ export interface DurabilityCheckOptions {
 /** One chunk and the nodes that hold it. */
 interface CheckedChunk {
   /** The whole chunk as the manifest describes it, not a copy or a shard. */
-  readonly ref: ChunkPiece;
+  readonly ref: ChunkRef;
   readonly voters: Electorate;
   readonly holders: NodeId[];
   /** The shards that have not been confirmed; undefined if only copies count. */
@@ -146,7 +146,7 @@ class Round {
   constructor(options: {
     readonly view: ClusterView;
     readonly bucket: BucketView;
-    readonly refs: readonly ChunkPiece[];
+    readonly refs: readonly ChunkRef[];
   }) {
     const { view, bucket, refs } = options;
     this.#chunks = refs.map((ref) => ({
