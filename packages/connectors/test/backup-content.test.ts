@@ -11,7 +11,7 @@ test("a pack stays intact for a sink that has failed, and may still read it", as
   };
   const entries = [0, 4096].map((offset) => ({ size: 4096, content: [{ pack: "00", offset, length: 4096 }] }));
   let kept: Uint8Array | undefined;
-  const fail = (piece: Uint8Array) => ((kept = piece), Promise.reject(new Error("aborted")));
+  const fail = (fragment: Uint8Array) => ((kept = fragment), Promise.reject(new Error("aborted")));
   await readContents(run, entries, {
     act: (entry, content) => content.unhashed.writeTo(entry === entries[0] ? fail : noop).catch(noop),
   });

@@ -49,7 +49,7 @@ export async function readContents(
     await onPack?.(id, bytes);
     return bytes;
   };
-  /** @param lent the pieces that a sink has, or may still have after its failure */
+  /** @param lent the fragments that a sink has, or may still have after its failure */
   function contentOf(entry: Entry, firstPack: Buffer | undefined, lent: Set<Buffer>): StoredBytes {
     const unhashed: ByteSource = {
       async writeTo(sink) {
@@ -61,7 +61,7 @@ export async function readContents(
           loading?.catch(noop);
           const bytes = packBytes?.subarray(offset, offset + length);
           if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
-          // In one piece, which a put copies only once.
+          // In one fragment, which a put copies only once.
           lent.add(bytes);
           await sink(bytes);
           lent.delete(bytes);

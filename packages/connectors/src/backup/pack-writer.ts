@@ -101,10 +101,10 @@ export class PackWriter {
             await writes.at(-packsAtOnce);
           }
           buffer ??= sharedBuffers.take(Math.min(packBytesMax, size - writes.length * packBytesMax));
-          const piece = bytes.subarray(at, at + buffer.length - filled);
-          copyInto(buffer, piece, filled);
-          filled += piece.length;
-          at += piece.length;
+          const fragment = bytes.subarray(at, at + buffer.length - filled);
+          copyInto(buffer, fragment, filled);
+          filled += fragment.length;
+          at += fragment.length;
         }
         this.#run.progress.bytes += bytes.length;
       });

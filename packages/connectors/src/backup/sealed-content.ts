@@ -24,7 +24,7 @@ export class ContentKey {
   open({ path, size }: Entry, stored: ByteSource): ByteSource {
     const object = { name: path, dataKey: this.#key, parts: [{ size, count: 1, step: 0 }] };
     const decryption = new RangeDecryption(object, { offset: 0, length: size });
-    return { writeTo: (sink) => stored.writeTo((piece) => lendOnce(decryption.push(piece), sink)) };
+    return { writeTo: (sink) => stored.writeTo((fragment) => lendOnce(decryption.push(fragment), sink)) };
   }
 }
 

@@ -54,12 +54,12 @@ export class ContentCheck implements Disposable {
     this.#whole?.update(bytes);
     const hashing: Promise<void>[] = [];
     for (let rest = bytes, part = this.#openPart(); rest.length > 0 && part; part = this.#openPart()) {
-      const piece = rest.subarray(0, part.missingBytes);
-      const waiting = part.md5?.update(piece);
+      const fragment = rest.subarray(0, part.missingBytes);
+      const waiting = part.md5?.update(fragment);
       if (waiting) hashing.push(waiting);
-      part.sum?.update(piece);
-      part.missingBytes -= piece.length;
-      rest = rest.subarray(piece.length);
+      part.sum?.update(fragment);
+      part.missingBytes -= fragment.length;
+      rest = rest.subarray(fragment.length);
       if (part.missingBytes === 0) this.#endPart(part);
     }
     return hashing.length > 1 ? Promise.all(hashing).then(noop) : hashing[0];

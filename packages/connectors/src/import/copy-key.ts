@@ -286,11 +286,11 @@ function transfer(pass: CopyPass, addition: Addition): Promise<Outcome> {
     async function* checked(): AsyncGenerator<Uint8Array> {
       try {
         let missingBytes = version.size;
-        for await (const piece of content) {
-          if ((missingBytes -= piece.length) < 0) throw damageError();
-          pass.counts.bytes += piece.length;
-          if (!isInspected) await check.update(piece);
-          yield piece;
+        for await (const fragment of content) {
+          if ((missingBytes -= fragment.length) < 0) throw damageError();
+          pass.counts.bytes += fragment.length;
+          if (!isInspected) await check.update(fragment);
+          yield fragment;
         }
         verdict = await check.end();
         if (verdict === "damaged" && !pass.acceptsDamage) throw damageError();

@@ -51,7 +51,7 @@ type Detail = keyof typeof details;
 type Headers = S3Stream["headers"];
 
 /**
- * Opens a version, and passes it to `use`. With `HEAD`, the content is empty. Its pieces are only lent.
+ * Opens a version, and passes it to `use`. With `HEAD`, the content is empty. Its fragments are only lent.
  *
  * @throws QuorumError `unavailable` if the version has been replaced or purged since it was listed
  */

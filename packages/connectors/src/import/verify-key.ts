@@ -62,9 +62,9 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
     const needsMd5 = pass.readsContent && !(copy.isImported && facts.isEtagChecked);
     using check = await ContentCheck.begin(version, description, { needsMd5 });
     if (pass.readsContent) {
-      const inspect = (piece: Uint8Array) => {
-        pass.counts.bytes += piece.length;
-        return check.update(piece);
+      const inspect = (fragment: Uint8Array) => {
+        pass.counts.bytes += fragment.length;
+        return check.update(fragment);
       };
       if (!(await pass.target.read(copy, (ours) => hasSameBytes(ours, content, inspect)))) differences.push("content");
       if ((await check.end()) === "damaged")
@@ -82,9 +82,9 @@ function differencesOf(pass: VerifyPass, version: SourceVersion, copy: Copy): Pr
 
 /** Reads both to their ends, side by side. @param inspect gets all of `theirs` */
 async function hasSameBytes(ours: ByteSource, theirs: AsyncIterable<Uint8Array>, inspect: ByteSink): Promise<boolean> {
-  const pieces = theirs[Symbol.asyncIterator]();
+  const fragments = theirs[Symbol.asyncIterator]();
   const next = async (): Promise<Uint8Array | undefined> => {
-    const step = await pieces.next();
+    const step = await fragments.next();
     if (step.done) return undefined;
     await inspect(step.value);
     return step.value;
@@ -93,10 +93,11 @@ async function hasSameBytes(ours: ByteSource, theirs: AsyncIterable<Uint8Array>,
   let rest: Uint8Array | undefined;
   try {
     rest = await next();
-    await ours.writeTo(async (piece) => {
-      for (let at = 0; at < piece.length && isSame;) {
-        const length = Math.min(rest?.length ?? 0, piece.length - at);
-        isSame = rest !== undefined && Buffer.compare(rest.subarray(0, length), piece.subarray(at, at + length)) === 0;
+    await ours.writeTo(async (fragment) => {
+      for (let at = 0; at < fragment.length && isSame;) {
+        const length = Math.min(rest?.length ?? 0, fragment.length - at);
+        isSame =
+          rest !== undefined && Buffer.compare(rest.subarray(0, length), fragment.subarray(at, at + length)) === 0;
         rest = length === rest?.length ? await next() : rest?.subarray(length);
         at += length;
       }
@@ -104,6 +105,6 @@ async function hasSameBytes(ours: ByteSource, theirs: AsyncIterable<Uint8Array>,
     for (; rest; rest = await next()) isSame = false;
     return isSame;
   } finally {
-    await pieces.return?.();
+    await fragments.return?.();
   }
 }

@@ -19,11 +19,11 @@ export async function etagsOf(
   const [whole, ofParts] = [createHash("md5"), createHash("md5")];
   let part: Hash | undefined;
   let filled = 0;
-  await content.writeTo((piece) => {
-    whole.update(piece);
+  await content.writeTo((fragment) => {
+    whole.update(fragment);
     if (partBytes === undefined) return;
-    for (let at = 0; at < piece.length;) {
-      const bytes = piece.subarray(at, at + partBytes - filled);
+    for (let at = 0; at < fragment.length;) {
+      const bytes = fragment.subarray(at, at + partBytes - filled);
       (part ??= createHash("md5")).update(bytes);
       at += bytes.length;
       filled = (filled + bytes.length) % partBytes;

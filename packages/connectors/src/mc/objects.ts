@@ -35,7 +35,7 @@ export const objectCommands: readonly McCommand[] = [
       for (const operand of operands) {
         const remote = (await mc.isLocal(operand)) ? undefined : await mc.remote(operand, "key");
         const content = remote ? sourceOfBody(await remote.objects.get(remote.key)) : readLocal(operand);
-        await content.writeTo((piece) => print(piece));
+        await content.writeTo((fragment) => print(fragment));
       }
     },
   },

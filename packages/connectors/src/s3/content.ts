@@ -1,15 +1,15 @@
-/** Between S3's bodies and the borrowed pieces of a `ByteSource`. */
+/** Between S3's bodies and the borrowed fragments of a `ByteSource`. */
 import type { ByteSource } from "@quorumfs/core";
 import { lendOnce } from "@quorumfs/platform";
 
 export const partBytesMin = 8 * 1024 * 1024;
 const partsMax = 10_000;
 
-/** Frees each piece of a response once the sink is done with it. */
+/** Frees each fragment of a response once the sink is done with it. */
 export function sourceOfBody(body: AsyncIterable<Uint8Array>): ByteSource {
   return {
     async writeTo(sink) {
-      for await (const piece of body) await lendOnce([piece], sink);
+      for await (const fragment of body) await lendOnce([fragment], sink);
     },
   };
 }
@@ -38,10 +38,10 @@ export async function forEachPart(
         await send(part, { isLast: false });
         filled = 0;
       }
-      const piece = bytes.subarray(at, at + part.length - filled);
-      part.set(piece, filled);
-      filled += piece.length;
-      at += piece.length;
+      const fragment = bytes.subarray(at, at + part.length - filled);
+      part.set(fragment, filled);
+      filled += fragment.length;
+      at += fragment.length;
     }
   });
   await send(part.subarray(0, filled), { isLast: true });

@@ -154,9 +154,9 @@ describe("create and restore", () => {
     await putAll({ known: contents["one-pack"].subarray(1) });
     for (const [path, whole] of Object.entries(contents)) {
       const [name, uploadId] = [`${bucket}/${path}`, randomBytes(16).toString("hex")];
-      const pieces = [whole.subarray(0, 1_000_001), whole.subarray(1_000_001)];
+      const fragments = [whole.subarray(0, 1_000_001), whole.subarray(1_000_001)];
       const parts = await Promise.all(
-        pieces.map((content, at) => fs.uploads.part(name, { uploadId, number: at + 1, content })),
+        fragments.map((content, at) => fs.uploads.part(name, { uploadId, number: at + 1, content })),
       );
       await fs.uploads.complete(name, { uploadId, parts });
     }

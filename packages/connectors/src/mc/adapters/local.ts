@@ -104,7 +104,7 @@ function isStdin(path: string): boolean {
 export async function writeLocal(path: string, content: ByteSource): Promise<void> {
   const writeAs = async (name: string): Promise<void> => {
     await using file = await open(name, "w");
-    await content.writeTo((piece) => writeAll(file, piece));
+    await content.writeTo((fragment) => writeAll(file, fragment));
   };
   // Renaming would put a file in the place of a pipe, or of a device such as /dev/null.
   if ((await stat(path).catch(noop))?.isFile() === false) return writeAs(path);

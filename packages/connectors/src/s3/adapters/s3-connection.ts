@@ -183,14 +183,14 @@ export class S3Connection {
   }
 
   async #wholeBodyOf(response: IncomingMessage, bytesMax: number): Promise<Buffer | undefined> {
-    const pieces: Uint8Array[] = [];
+    const fragments: Uint8Array[] = [];
     let bytes = 0;
-    for await (const piece of this.#bodyOf(response)) {
-      bytes += piece.length;
+    for await (const fragment of this.#bodyOf(response)) {
+      bytes += fragment.length;
       if (bytes > bytesMax) return undefined;
-      pieces.push(piece);
+      fragments.push(fragment);
     }
-    return Buffer.concat(pieces);
+    return Buffer.concat(fragments);
   }
 
   #responseError(response: IncomingMessage, body: Buffer): QuorumError {
