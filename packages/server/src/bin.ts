@@ -23,7 +23,7 @@ import { watchLateDrives } from "./adapters/late-drive.js";
 import { lookUpOwnNames, thisMachine, withAddresses } from "./adapters/look-up-names.js";
 import { readyRoute } from "./adapters/ready-route.js";
 import { onMountedVolume } from "./adapters/mounted-volume.js";
-import { systemLauncher } from "./adapters/launcher.js";
+import { systemStarter } from "./adapters/role-starter.js";
 import { checkRoles } from "./check-roles.js";
 import { ClusterAccess } from "./cluster-access.js";
 import {
@@ -131,9 +131,9 @@ async function start(given: ServerConfig): Promise<Running> {
   const drive = config.minio?.bucketDirectory;
   // With --data-dir on the drive itself, the directories there are the server's own.
   const folders = drive === undefined || drive === config.dataDirectory ? undefined : new FolderBuckets(drive, system);
-  const launcher = systemLauncher(config, directory);
+  const starter = systemStarter(config, directory);
   const askPeers = () => Promise.all(config.peers.filter((peer) => peer !== self).map((peer) => askPeer(peer, secret)));
-  const server = new Server({ ...system, config, directory, access, folders, launcher, askPeers, askGateway, onReady });
+  const server = new Server({ ...system, config, directory, access, folders, starter, askPeers, askGateway, onReady });
   // On loopback, other names in the Host header are refused unless listed. Elsewhere, an empty list allows any name.
   const http = await serveHttp({
     host: listen,
@@ -152,7 +152,7 @@ async function start(given: ServerConfig): Promise<Running> {
   return {
     ended: Promise.race([server.run(), watchLateDrives(config, directory)]),
     log,
-    closeTimeoutMs: closeTimeoutMsFor(launcher.plan.length + (mayGetSuperNode ? 1 : 0)),
+    closeTimeoutMs: closeTimeoutMsFor(starter.plan.length + (mayGetSuperNode ? 1 : 0)),
     close: async () => {
       await server.close();
       await access.close();

@@ -5,13 +5,13 @@ import type { Role } from "./flags.js";
 import { type LaunchOptions, prepareLaunch } from "./launcher.js";
 import type { Isolation, PlannedRole } from "./plan.js";
 
-export interface Launcher {
+export interface RoleStarter {
   readonly plan: readonly PlannedRole[];
   readonly start: (role: Role, isolation: Isolation, launch: Launch) => Supervised;
 }
 
 interface RolesOptions extends LaunchOptions {
-  readonly launcher: Launcher;
+  readonly starter: RoleStarter;
   readonly hasBeenReady: () => boolean;
   readonly onFailure: () => void;
   readonly signal: AbortSignal;
@@ -38,7 +38,7 @@ export class Roles {
   /** Starts all side by side. Each loads its code while it waits for what it needs of the others. */
   start(): void {
     assert(this.#states.size === 0, "the roles are started once");
-    for (const planned of this.#options.launcher.plan) this.#keepRunning(planned, planned.isolation);
+    for (const planned of this.#options.starter.plan) this.#keepRunning(planned, planned.isolation);
   }
 
   async stop(): Promise<void> {
@@ -77,7 +77,7 @@ export class Roles {
   }
 
   #keepRunning(planned: PlannedRole, firstIsolation: Isolation): void {
-    const { launcher, directory, onFailure, signal, clock, random, log } = this.#options;
+    const { starter, directory, onFailure, signal, clock, random, log } = this.#options;
     const { role, directories } = planned;
     const onExit = (_running: Supervised, error: QuorumError): void => {
       log.error("server.process-exited", { process: role, reason: error.message });
@@ -98,7 +98,7 @@ export class Roles {
       const exited = new AbortController();
       const launch = prepareLaunch(role, this.#options, AbortSignal.any([signal, exited.signal]));
       launch.values.catch(noop);
-      const running = startOrFail(() => launcher.start(role, isolation, launch));
+      const running = startOrFail(() => starter.start(role, isolation, launch));
       isolation = planned.isolationAfterFailure;
       if (role === "s3")
         void launch.values.then(({ join }) => (this.#gatewayWithoutToken = join ? undefined : running), noop);

@@ -15,11 +15,11 @@ import { type BackgroundOptions, runBackgroundWork } from "./background.js";
 import { foundingObstacle, type PeerAnswer, type PeerState } from "./founding.js";
 import { type CheckOptions, clusterObstacle, MachineCheck, type Obstacle, obstacleOfFailure } from "./machine-check.js";
 import { shortTimeout } from "./readiness.js";
-import { type Launcher, Roles } from "./roles.js";
+import { type RoleStarter, Roles } from "./roles.js";
 import { charterOf, usualSuperNodes } from "./super-node-choice.js";
 
 export interface ServerOptions extends CheckOptions, Omit<BackgroundOptions, "signal"> {
-  readonly launcher: Launcher;
+  readonly starter: RoleStarter;
   /** Called the first time that the machine is ready, with how many of its disks may fail. */
   readonly onReady: (disks: string | undefined) => void;
   readonly random: Random;

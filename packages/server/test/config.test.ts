@@ -2,7 +2,7 @@ import { expect, test } from "@jest/globals";
 import { parseSettings } from "@quorumfs/service/settings";
 import { serverConfigOf } from "../src/config.js";
 import { flags } from "../src/flags.js";
-import { prepareLaunch } from "../src/isolations.js";
+import { prepareLaunch } from "../src/launcher.js";
 import { faultsPerMapping, planMachine, usualFacts } from "../src/plan.js";
 import { runsOnMachine } from "../src/readiness.js";
 import { dataNodeSettings, gatewaySettings, superNodeSettings } from "../src/role-settings.js";
@@ -90,7 +90,7 @@ test.each([
   ["--peers n1,n2 --disks a,b", {}, "thread children here"],
   ["--peers n1,n2 --supernodes 1", {}, "none thread here"],
   ["--peers n1,n2 --supernodes 1", { hasSuperNodeStore: true }, "thread thread here"],
-])("with %j and %j, the places of SuperNode, DataNodes and gateway are: %s", async (line, facts, isolations) => {
+])("with %j and %j, the isolations of SuperNode, DataNodes and gateway are: %s", async (line, facts, isolations) => {
   const plan = planMachine(await configOf(`--secret-file s ${line}`), { ...usualFacts, ...facts });
   const isolationOf = (name: string) => plan.find(({ role }) => role === name)?.isolation ?? "none";
   expect(["supernode", "datanode", "s3"].map(isolationOf).join(" ")).toBe(isolations);

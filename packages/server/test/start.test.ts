@@ -53,7 +53,7 @@ function machine(values = {}, { isNew = true } = {}) {
   const server = new Server({
     config,
     directory,
-    launcher: { plan: planMachine(config, usualFacts), start },
+    starter: { plan: planMachine(config, usualFacts), start },
     access: {
       client: async () => (world.hasLeader && roles.supernode?.values ? cluster : Promise.reject(unavailable)),
     },

@@ -1,4 +1,4 @@
-/** Compares what travels with the content of a file between two sides in the cluster. */
+/** Compares what travels with the content of a file if both sides are in the cluster. */
 import { isDeepStrictEqual } from "node:util";
 import {
   type CopyLoss,

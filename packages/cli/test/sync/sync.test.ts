@@ -6,7 +6,7 @@ import { QuorumError } from "@quorumfs/core";
 import * as fc from "fast-check";
 import { CliBench, type Outcome } from "@quorumfs/test-support/cli";
 import { pairsOf } from "../../src/sync/pairs.js";
-import { placeOf } from "../../src/sync/side.js";
+import { sideOf } from "../../src/sync/side.js";
 import type { TreeEntry } from "../../src/sync/tree.js";
 import { asOrdinaryUser } from "../fakes/ordinary-user.js";
 import { MemoryCluster } from "../fakes/memory-cluster.js";
@@ -205,10 +205,10 @@ describe("sync to a bucket", () => {
     expect(await bench.run([...empty, "--delete"])).toMatchObject({ code: 0 });
   });
 
-  it("refuses --delete with a place that an unset variable may have left", async () => {
+  it("refuses --delete with a side that an unset variable may have left", async () => {
     cluster.seed({ "files/z": "z" });
     const site = bench.path("site");
-    for (const places of [
+    for (const sides of [
       [site, "files/"],
       ["files/", site],
       ["./", "files/www"],
@@ -216,7 +216,7 @@ describe("sync to a bucket", () => {
       ["files", ".//"],
     ]) {
       const refusal = { code: 2, err: expect.stringMatching(/has no path.*add --yes/) };
-      expect(await bench.run(["sync", ...places, "--delete", "--include", "z"])).toMatchObject(refusal);
+      expect(await bench.run(["sync", ...sides, "--delete", "--include", "z"])).toMatchObject(refusal);
     }
     expect((await bench.run(["sync", site, "files/", "--delete"], { answer: false })).err).toMatch(
       /nothing was deleted/,
@@ -438,7 +438,7 @@ describe("sync of arbitrary trees", () => {
 
 describe("sync arguments", () => {
   it.each(["./site", "../site", "/site", ".", "..", "./", "/"])("reads %s as a local directory", async (operand) => {
-    expect(await placeOf(operand)).toEqual({ kind: "local", root: operand });
+    expect(await sideOf(operand)).toEqual({ kind: "local", root: operand });
   });
 
   it.each([
@@ -447,7 +447,7 @@ describe("sync arguments", () => {
     ["files/.hidden", "files", ".hidden/"],
     ["files/a/b/", "files", "a/b/"],
   ])("treats %s as a path in the cluster", async (operand, bucket, prefix) => {
-    expect(await placeOf(operand)).toEqual({ kind: "remote", bucket, prefix });
+    expect(await sideOf(operand)).toEqual({ kind: "remote", bucket, prefix });
   });
 });
 

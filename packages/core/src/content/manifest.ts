@@ -87,9 +87,9 @@ export function* chunksOf(
     for (let position = skippedChunks; position < checksums.length; position += 1) {
       const fileOffset = start + position * chunkBytes;
       if (fileOffset >= end) return;
-      const bytes = position === checksums.length - 1 ? lastBytes : chunkBytes;
-      if (fileOffset + bytes <= range.offset) continue;
-      yield { upload, index: first + position, bytes: bytes, checksum: checksums[position] ?? 0, fileOffset };
+      const size = position === checksums.length - 1 ? lastBytes : chunkBytes;
+      if (fileOffset + size <= range.offset) continue;
+      yield { upload, index: first + position, bytes: size, checksum: checksums[position] ?? 0, fileOffset };
     }
     start += bytes;
   }

@@ -91,9 +91,9 @@ export class Variables {
   findFile(name: string): { readonly path: string; readonly text: string } | undefined {
     const path = this.take(name);
     if (path === undefined) return undefined;
-    for (const origin of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
-      const text = readFrom(prefix + name, () => this.#files.read(origin));
-      if (text !== undefined) return { path: origin, text: text.trim() };
+    for (const candidate of isAbsolute(path) ? [path] : [path, join(secretsDirectory, path)]) {
+      const text = readFrom(prefix + name, () => this.#files.read(candidate));
+      if (text !== undefined) return { path: candidate, text: text.trim() };
     }
     if (optionalFiles.includes(path)) return undefined;
     throw invalidArgument(`${prefix}${name} names ${path}, which does not exist`);

@@ -41,8 +41,8 @@ export function servicePanels(): HTMLElement {
 }
 
 function superNodeItem({ address, leader, role, state }: SuperNodeView): HTMLElement {
-  const duty = state === "down" ? role : roles[role];
-  return listItem(h("strong", {}, address), leader ? "leads" : duty, stateBadge(nodeStateStyle(state)));
+  const roleText = state === "down" ? role : roles[role];
+  return listItem(h("strong", {}, address), leader ? "leads" : roleText, stateBadge(nodeStateStyle(state)));
 }
 
 function gatewayItem({ url, address, version, state, lastSeenAtMs, listensEverywhere }: GatewayView): HTMLElement {

@@ -25,13 +25,13 @@ import type { ServerConfig } from "../config.js";
 import type { Role } from "../flags.js";
 import { faultsPerMapping, planMachine } from "../plan.js";
 import { dataNodeSettings } from "../role-settings.js";
-import type { Launcher } from "../roles.js";
+import type { RoleStarter } from "../roles.js";
 import type { DataDirectory } from "./data-directory.js";
 import { startHere } from "./start-here.js";
 
 const storage = "quorumfs-storage";
 
-export function systemLauncher(config: ServerConfig, directory: DataDirectory): Launcher {
+export function systemStarter(config: ServerConfig, directory: DataDirectory): RoleStarter {
   const facts = {
     hasSuperNodeStore: directory.hasSuperNodeStore,
     hasSeveralStores: directory.has("datanode", "process-2"),
@@ -52,7 +52,7 @@ export function systemLauncher(config: ServerConfig, directory: DataDirectory): 
   const options = { clock: systemClock() };
   let thread: ((role: Role) => Carrier) | undefined;
   let sharedChild: ChildProcess | undefined;
-  const start: Launcher["start"] = (role, isolation, launch) => {
+  const start: RoleStarter["start"] = (role, isolation, launch) => {
     releaseBallastIfFull(config.dataDirectory);
     // A role that has failed here returns in a process of its own.
     if (isolation !== "here") shareMemoryLimit();
