@@ -12,6 +12,7 @@ export { conditionFailed, type FailedCondition } from "./errors/condition-failed
 export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
 export { denied, refused, unavailable } from "./errors/refusals.js";
+export { succeeds, unlessThrown } from "./errors/unless-thrown.js";
 export { isDataNodeTooOld, isReleaseTooOld, ownClusterVersion, tooOldError } from "./cluster-version.js";
 export { bucketId, type BucketId, nodeId, type NodeId, type PartitionId } from "./ids.js";
 export { damagedCount, repairedCount, unrepairedCount } from "./observe/damage-counts.js";

@@ -2,6 +2,7 @@
  * Encoded words of RFC 2047, such as `=?UTF-8?B?Sm9zw6k=?=`, with which S3 carries any text in an ASCII header. The
  * library `postal-mime` takes 22 ms to load, and garbles a malformed word, which must stay as it is.
  */
+import { unlessThrown } from "@quorumfs/core";
 
 const word = String.raw`=\?([\w-]+)(?:\*[\w-]+)?\?([bq])\?([!->@-~]+)\?=`;
 const eachWord = new RegExp(word, "gi");
@@ -29,11 +30,7 @@ function textOfWord([, charset, encoding, encoded = ""]: RegExpMatchArray): stri
   const isBase64 = encoding?.toUpperCase() === "B";
   if (isBase64 && !base64.test(encoded)) return undefined;
   const bytes = isBase64 ? Buffer.from(encoded, "base64") : bytesOfQuoted(encoded);
-  try {
-    return new TextDecoder(charset, { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => new TextDecoder(charset, { fatal: true, ignoreBOM: true }).decode(bytes));
 }
 
 function bytesOfQuoted(encoded: string): Buffer {

@@ -1,6 +1,7 @@
 import { fstatSync, type Stats, writeSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
+import { unlessThrown } from "@quorumfs/core";
 import { isNodeError, localError, protectOutput } from "@quorumfs/platform";
 import { OutputClosed, type Terminal } from "../terminal.js";
 import { printable } from "../output/wording.js";
@@ -81,11 +82,7 @@ async function ask(question: string, hidden: boolean): Promise<string> {
 }
 
 function statOf(fd: number): Stats | undefined {
-  try {
-    return fstatSync(fd);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => fstatSync(fd));
 }
 
 /** Node.js treats a partial write to a file as complete, so a full disk would go unnoticed. */

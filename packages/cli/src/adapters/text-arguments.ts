@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { unlessThrown } from "@quorumfs/core";
 
 /**
  * The arguments of this process. Node.js replaces invalid UTF-8 with U+FFFD, so two different names could refer to the
@@ -21,12 +22,7 @@ export function textArguments(
 }
 
 function argumentsOf(commandLine: () => Buffer): readonly Buffer[] {
-  let bytes: Buffer;
-  try {
-    bytes = commandLine();
-  } catch {
-    return [];
-  }
+  const bytes = unlessThrown(commandLine) ?? Buffer.alloc(0);
   const rawArguments: Buffer[] = [];
   for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf(0, start);

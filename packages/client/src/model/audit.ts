@@ -1,4 +1,4 @@
-import { type ErrorCode, QuorumError } from "@quorumfs/core";
+import { type ErrorCode, QuorumError, unlessThrown } from "@quorumfs/core";
 import { type AuditGap, AuditMode } from "@quorumfs/proto";
 import { type WallDate, wallDate } from "../adapters/wall-date.js";
 
@@ -147,9 +147,5 @@ export function toAuditEntry(node: number, line: string): AuditEntry | undefined
 }
 
 function parse(line: string): ReadonlyMap<string, unknown> | undefined {
-  try {
-    return new Map<string, unknown>(Object.entries(JSON.parse(line) as object));
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => new Map<string, unknown>(Object.entries(JSON.parse(line) as object)));
 }

@@ -7,6 +7,7 @@ import {
   isDenial,
   isInternalBucket,
   parseAccessRule,
+  succeeds,
   withStatements,
   type WrittenStatement,
 } from "@quorumfs/core";
@@ -103,10 +104,7 @@ export function inBucket(resource: string, bucket: string): string[] | undefined
 function isValid(statement: WrittenStatement): boolean {
   const name = "Resource" in statement ? "Resource" : "NotResource";
   const resources = elementOf(statement, name).length > 0 ? wholeBucket("any") : [];
-  try {
-    compilePolicy(withStatements("", [{ ...statement, [name]: resources }]), { title: "the policy" });
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() =>
+    compilePolicy(withStatements("", [{ ...statement, [name]: resources }]), { title: "the policy" }),
+  );
 }

@@ -1,5 +1,5 @@
 import type { AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
-import { checkBucketName, QuorumError } from "@quorumfs/core";
+import { checkBucketName, QuorumError, unlessThrown } from "@quorumfs/core";
 import type { AuditEntryView, AuditPage } from "../api/index.js";
 import type { Routes } from "./route.js";
 
@@ -51,11 +51,7 @@ function meaningsOfPath(text: string | undefined, chosenBucket: string | undefin
 }
 
 function isBucketName(text: string): boolean {
-  try {
-    return checkBucketName(text) === text;
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => checkBucketName(text)) === text;
 }
 
 async function readEntries({ audit }: QuorumFs, filter: AuditQuery) {

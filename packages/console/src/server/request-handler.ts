@@ -3,7 +3,7 @@
  * `serveHttp` has already rejected foreign hosts, foreign origins and oversized requests.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
-import { type Clock, type Log, QuorumError, type Sharer, Shares, strangerAt } from "@quorumfs/core";
+import { type Clock, type Log, QuorumError, type Sharer, Shares, strangerAt, unlessThrown } from "@quorumfs/core";
 import { type HttpHandler, httpStatusOf, Query, Refusal, sendError } from "@quorumfs/service/http";
 import type { NamedKeys } from "../files/named-keys.js";
 import type { RequestContext, Route, Routes } from "../routes/route.js";
@@ -147,11 +147,7 @@ function noRouteError(routes: Routes, path: string): Refusal {
 
 /** Returns a malformed path unchanged; it then matches no file. */
 function decodePath(path: string): string {
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path;
-  }
+  return unlessThrown(() => decodeURIComponent(path)) ?? path;
 }
 
 function sendFailure(

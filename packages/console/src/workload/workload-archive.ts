@@ -1,4 +1,4 @@
-import { type Log, QuorumError } from "@quorumfs/core";
+import { type Log, QuorumError, tryParseJson } from "@quorumfs/core";
 import type { WorkloadRun } from "../api/index.js";
 import type { Connection } from "../connection.js";
 
@@ -42,10 +42,6 @@ export class WorkloadArchive {
 
 /** Undefined for the reports of other programs. */
 function decodeRun(report: string): WorkloadRun | undefined {
-  try {
-    const stored = JSON.parse(report) as { format?: unknown; run?: WorkloadRun };
-    return stored.format === format && Number.isSafeInteger(stored.run?.id) ? stored.run : undefined;
-  } catch {
-    return undefined;
-  }
+  const stored = tryParseJson(report) as { format?: unknown; run?: WorkloadRun } | null | undefined;
+  return stored?.format === format && Number.isSafeInteger(stored.run?.id) ? stored.run : undefined;
 }

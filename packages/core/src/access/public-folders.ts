@@ -1,5 +1,6 @@
 /** Opens and closes single folders of a bucket to everybody, and leaves the rest of its policy as it is. */
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { unlessThrown } from "../errors/unless-thrown.js";
 import { fileOfPrefix, writtenPrefix } from "../file/path-scope.js";
 import { bucketAccessOf } from "../policy/bucket-access.js";
 import { reachIn } from "../policy/decide.js";
@@ -93,11 +94,7 @@ export function publicFolders(settings: BucketSettings, bucket: string): readonl
 
 /** @returns undefined for a policy that only its own release could parse */
 function readableStatementsIn(policy: string | undefined): Statement[] | undefined {
-  try {
-    return statementsIn(policy);
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => statementsIn(policy));
 }
 
 /** What the public may do under these statements. Those that only support an access to objects open no folder. */

@@ -1,3 +1,6 @@
+import { unlessThrown } from "../errors/unless-thrown.js";
+import { tryParseJson } from "../units/json.js";
+
 /**
  * The attribute in which the S3 gateway keeps an object's ETag and checksums. It applies only to the content whose hash
  * it contains.
@@ -48,12 +51,8 @@ export function isS3Token(value: unknown): value is string {
 
 /** @returns no fields unless the text is a JSON object */
 export function jsonFieldsOf(text: string | undefined): Readonly<Record<string, unknown>> {
-  try {
-    const parsed: unknown = text && JSON.parse(text);
-    return typeof parsed === "object" && parsed !== null ? (parsed as Record<string, unknown>) : {};
-  } catch {
-    return {};
-  }
+  const parsed = text && tryParseJson(text);
+  return typeof parsed === "object" && parsed !== null ? (parsed as Record<string, unknown>) : {};
 }
 
 /**
@@ -76,10 +75,6 @@ const escapedCharacter =
 
 function decodeFormValue(text: string): string {
   return text.replaceAll("+", " ").replace(escapedCharacter, (escapes) => {
-    try {
-      return decodeURIComponent(escapes);
-    } catch {
-      return "\uFFFD";
-    }
+    return unlessThrown(() => decodeURIComponent(escapes)) ?? "\uFFFD";
   });
 }

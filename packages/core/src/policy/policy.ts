@@ -3,6 +3,7 @@
  * allows more than its author meant to.
  */
 import { anonymousName } from "../access/access-key.js";
+import { unlessThrown } from "../errors/unless-thrown.js";
 import { isName, storedPrefixes } from "../file/path-scope.js";
 import {
   type Action,
@@ -114,11 +115,7 @@ export function refusingPolicy(title: string, state = "missing or unreadable"): 
 
 /** For a policy that was checked when it was saved. Never throws. */
 export function compileStoredPolicy(text: string | undefined, owner: PolicyOwner): Policy {
-  try {
-    return compilePolicy(text ?? "", owner);
-  } catch {
-    return refusingPolicy(owner.title);
-  }
+  return unlessThrown(() => compilePolicy(text ?? "", owner)) ?? refusingPolicy(owner.title);
 }
 
 function parseJson(text: string): unknown {

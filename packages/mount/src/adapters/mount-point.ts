@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { openSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, unlessThrown } from "@quorumfs/core";
 import { isNodeError, localError } from "@quorumfs/platform";
 import type { Owner } from "../metadata.js";
 import { deviceAt } from "./proc.js";
@@ -144,14 +144,6 @@ function openDevice(): number {
     return openSync("/dev/fuse", "r+");
   } catch (error) {
     throw localError("cannot open /dev/fuse", error);
-  }
-}
-
-function unlessThrown<Result>(act: () => Result): Result | undefined {
-  try {
-    return act();
-  } catch {
-    return undefined;
   }
 }
 

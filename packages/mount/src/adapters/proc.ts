@@ -1,6 +1,7 @@
 /** What `/proc` says about the mount and the programs that use it. Reading it sends no request to the mount. */
 import { opendirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename, join } from "node:path";
+import { unlessThrown } from "@quorumfs/core";
 import { openModeOf } from "../fuse/messages.js";
 import type { OpenFile, Processes } from "../open-files.js";
 
@@ -50,11 +51,7 @@ export function processesOf(directory: string): Processes {
 
 /** Not `comm`, which would pass off a shell script named `install` as that program. */
 function executableOf(pid: number): string {
-  try {
-    return basename(readlinkSync(`/proc/${pid}/exe`));
-  } catch {
-    return "";
-  }
+  return unlessThrown(() => basename(readlinkSync(`/proc/${pid}/exe`))) ?? "";
 }
 
 function descriptorsOf(pid: string, countMax: number): string[] {
@@ -83,9 +80,5 @@ function field(text: string, name: string): string | undefined {
 
 /** Empty if the process has ended, or is hidden from this user. */
 function read(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, "utf8");
-  } catch {
-    return "";
-  }
+  return unlessThrown(() => readFileSync(`/proc/${path}`, "utf8")) ?? "";
 }

@@ -8,7 +8,7 @@
 import { lstatSync, readdirSync, readFileSync } from "node:fs";
 import { access, chmod, mkdir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { noop } from "@quorumfs/core";
+import { noop, unlessThrown } from "@quorumfs/core";
 import { driveOf, isBareRoot, isWithin, type Mount, parseFstab, parseMounts } from "../mounts.js";
 import { privateFile } from "./private-file.js";
 
@@ -161,11 +161,7 @@ function notesIn(directory: string): readonly Note[] {
 
 /** In a shared directory, another user could keep a server from starting, or have it write elsewhere. */
 function isOwn(directory: string): boolean {
-  try {
-    return lstatSync(directory).uid === process.geteuid?.();
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => lstatSync(directory).uid === process.geteuid?.()) ?? false;
 }
 
 /** An unused volume of the image may have notes. */
@@ -174,17 +170,9 @@ function isEmpty(directory: string): boolean {
 }
 
 function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
+  return unlessThrown(() => readdirSync(directory)) ?? [];
 }
 
 function textOf(table: string): string {
-  try {
-    return readFileSync(table, "utf8");
-  } catch {
-    return "";
-  }
+  return unlessThrown(() => readFileSync(table, "utf8")) ?? "";
 }

@@ -14,6 +14,7 @@ import {
   writeSync,
 } from "node:fs";
 import { resolve } from "node:path";
+import { unlessThrown } from "@quorumfs/core";
 import { tryKernelLock, tryRecordLock } from "./kernel-lock.js";
 import { isMissing } from "./local-error.js";
 import { type Holder, holderLine, holderOf, isHeldByProcessId, isOfOtherKind } from "./lock-holder.js";
@@ -133,11 +134,7 @@ function isAt(path: string, fd: number): boolean {
 /** Empty if it cannot be read: Windows bars reading a locked file, and a bad sector here must not prevent a start. */
 function readLine(fd: number): string {
   const buffer = Buffer.alloc(lineBytesMax);
-  try {
-    return buffer.toString("utf8", 0, readSync(fd, buffer, 0, buffer.length, 0));
-  } catch {
-    return "";
-  }
+  return unlessThrown(() => buffer.toString("utf8", 0, readSync(fd, buffer, 0, buffer.length, 0))) ?? "";
 }
 
 function isLocked(path: string): boolean {

@@ -6,6 +6,7 @@
  */
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
+import { unlessThrown } from "@quorumfs/core";
 import type { LockKind } from "./kernel-lock.js";
 import { isNodeError } from "./local-error.js";
 
@@ -72,9 +73,5 @@ function bootId(): string {
 }
 
 function readProc(name: string): string {
-  try {
-    return readFileSync(`/proc/${name}`, "utf8").trim();
-  } catch {
-    return unknown;
-  }
+  return unlessThrown(() => readFileSync(`/proc/${name}`, "utf8").trim()) ?? unknown;
 }

@@ -2,7 +2,7 @@
 import type { Agent, AgentOptions } from "node:https";
 import { BlockList, isIP } from "node:net";
 import type { Duplex } from "node:stream";
-import { invalidArgument, isLoopback } from "@quorumfs/core";
+import { invalidArgument, isLoopback, succeeds } from "@quorumfs/core";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -28,11 +28,7 @@ export function proxyFor(url: URL, environment: Environment): URL | undefined {
 }
 
 function hasReadableLogin({ username, password, pathname, search, hash }: URL): boolean {
-  try {
-    decodeURIComponent(`${username}:${password}`);
-  } catch {
-    return false;
-  }
+  if (!succeeds(() => decodeURIComponent(`${username}:${password}`))) return false;
   // After a raw `/`, `?` or `#`, the start of the password would be taken for a port, and shown.
   return !`${pathname}${search}${hash}`.includes("@");
 }

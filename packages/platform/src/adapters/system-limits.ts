@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { posix } from "node:path";
+import { unlessThrown } from "@quorumfs/core";
 
 /** Returns an empty text for a file that this system does not have. */
 type ReadText = (path: string) => string;
@@ -74,10 +75,6 @@ function groupsAbove(controller: "cpu" | "memory", read: ReadText): readonly str
 }
 
 function readOrEmpty(path: string): string {
-  try {
-    // Most are missing, and an exception costs far more than a look.
-    return existsSync(path) ? readFileSync(path, "utf8") : "";
-  } catch {
-    return "";
-  }
+  // Most are missing, and an exception costs far more than a look.
+  return unlessThrown(() => (existsSync(path) ? readFileSync(path, "utf8") : "")) ?? "";
 }

@@ -1,6 +1,6 @@
 /** Requests for MinIO's pages of metrics, and the token that `mc admin prometheus generate` makes for them. */
 import { createHmac } from "node:crypto";
-import { decide, isRecord, noPolicy } from "@quorumfs/core";
+import { decide, isRecord, noPolicy, tryParseJson } from "@quorumfs/core";
 import { type Credentials, type Identity, identityOf, requireReach } from "../auth/identity.js";
 import { RequestOrigin } from "../auth/origin.js";
 import { isSameText } from "../auth/same-text.js";
@@ -80,10 +80,6 @@ function admitScraper(
 }
 
 function fieldsOf(part: string): Readonly<Record<string, unknown>> {
-  try {
-    const parsed: unknown = JSON.parse(Buffer.from(part, "base64url").toString());
-    return isRecord(parsed) ? parsed : {};
-  } catch {
-    return {};
-  }
+  const parsed = tryParseJson(Buffer.from(part, "base64url").toString());
+  return isRecord(parsed) ? parsed : {};
 }

@@ -19,6 +19,7 @@ import {
   QuorumError,
   takesMinioPolicy,
   toMinioBucketPolicy,
+  tryParseJson,
   uncappedBucketPolicy,
   withAnonymousRules,
 } from "@quorumfs/core";
@@ -159,12 +160,8 @@ async function policyToStore(body: Uint8Array, call: Call): Promise<string | nul
 function isEmptyPolicy(policy: string): boolean {
   // A second list may hide a first one from the parser.
   if (policy.includes('"Effect"')) return false;
-  try {
-    const document: unknown = JSON.parse(policy.trim());
-    return isRecord(document) && Array.isArray(document["Statement"]) && document["Statement"].length === 0;
-  } catch {
-    return false;
-  }
+  const document = tryParseJson(policy.trim());
+  return isRecord(document) && Array.isArray(document["Statement"]) && document["Statement"].length === 0;
 }
 
 /** The policy as its client has saved it, if saving that again gives it the same meaning. */

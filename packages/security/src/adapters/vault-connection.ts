@@ -1,6 +1,6 @@
 /** Calls to Vault's HTTP API. They follow a standby to the active node, and wait while a rate limit refuses them. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { BackOff, isLoopback, isRecord, type QuorumError, type Random, Semaphore } from "@quorumfs/core";
+import { BackOff, isLoopback, isRecord, type QuorumError, type Random, Semaphore, tryParseJson } from "@quorumfs/core";
 import { HttpClient, isNodeError, proxyFor, readSmallStream, smallFileBytesMax } from "@quorumfs/platform";
 import { serviceFailure } from "../kms/key-errors.js";
 
@@ -136,10 +136,6 @@ function throttledError(cause?: unknown): QuorumError {
 
 /** Drops the parser's error, which may quote a data key. */
 function fieldsOf(body: Buffer): Fields {
-  try {
-    const value: unknown = JSON.parse(body.toString());
-    return isRecord(value) ? value : {};
-  } catch {
-    return {};
-  }
+  const value = tryParseJson(body.toString());
+  return isRecord(value) ? value : {};
 }

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, succeeds } from "@quorumfs/core";
 import { Drives, imageVolumesVariable, isNodeError, isWithin } from "@quorumfs/platform";
 import type { ServerConfig } from "../config.js";
 import { chooseVolume } from "../image-volume.js";
@@ -49,10 +49,5 @@ function isForbidden(path: string): boolean {
 }
 
 function mayWrite(path: string): boolean {
-  try {
-    accessSync(path, constants.W_OK | constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => accessSync(path, constants.W_OK | constants.X_OK));
 }

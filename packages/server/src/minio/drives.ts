@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { assert, checkBucketName, invalidArgument, isInternalBucket } from "@quorumfs/core";
+import { assert, checkBucketName, invalidArgument, isInternalBucket, unlessThrown } from "@quorumfs/core";
 import {
   copyDirectoryName,
   isFromPeer,
@@ -202,11 +202,7 @@ function bestFirst(homes: readonly string[], files: LocalFiles): readonly string
 
 /** A drive that cannot be read has no copy, and must not stop the start. */
 function copyIn(directory: string, files: LocalFiles): ServerCopy | undefined {
-  try {
-    return parseServerCopy(files.read(join(directory, copyDirectoryName, "files")) ?? "");
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => parseServerCopy(files.read(join(directory, copyDirectoryName, "files")) ?? ""));
 }
 
 /** The directories that have the name of a bucket. Hidden files such as `.gitkeep` are only placeholders. */
@@ -234,9 +230,5 @@ function parseDrive(text: string): Drive {
 
 /** A hidden directory, such as `.snapshots`, is another program's. */
 function isBucketName(name: string): boolean {
-  try {
-    return !isInternalBucket(checkBucketName(name));
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => !isInternalBucket(checkBucketName(name))) ?? false;
 }

@@ -1,5 +1,5 @@
 /** Reads the collector's settings from OpenTelemetry's environment variables. */
-import { invalidArgument, type Log, silentLog } from "@quorumfs/core";
+import { invalidArgument, type Log, silentLog, unlessThrown } from "@quorumfs/core";
 import { proxyFor } from "@quorumfs/platform";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -135,11 +135,7 @@ function pairsOf(text: string | undefined, name: string): Readonly<Record<string
 }
 
 function percentDecode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return unlessThrown(() => decodeURIComponent(text)) ?? text;
 }
 
 /** An empty variable counts as unset. */

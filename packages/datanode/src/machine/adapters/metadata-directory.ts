@@ -20,7 +20,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, renameSync, statSync } from "node:fs";
 import { copyFile, mkdir, open, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { formatBytes, invalidArgument, type Log, QuorumError } from "@quorumfs/core";
+import { formatBytes, invalidArgument, type Log, QuorumError, unlessThrown } from "@quorumfs/core";
 import { privateFile, volumeSpace } from "@quorumfs/platform";
 import { lockDirectory, syncDirectory } from "@quorumfs/storage";
 import { contains } from "../disks.js";
@@ -122,11 +122,7 @@ function storesMadeFor({ dataDirectory, metadataDirectory }: Directories): reado
 
 /** Undefined if it cannot be read, for example because it belongs to another user's service. */
 function dataDirectoryOf(home: string): string | undefined {
-  try {
-    return readFileSync(join(home, "data-dir"), "utf8").replace(/\n$/, "");
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => readFileSync(join(home, "data-dir"), "utf8").replace(/\n$/, ""));
 }
 
 /** Steps 1 to 3. A new node has nothing to copy, and its link takes effect at once. */

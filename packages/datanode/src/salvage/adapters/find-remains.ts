@@ -1,7 +1,7 @@
 /** Finds the stores and chunk files below whatever directories a user names. Opens nothing for writing. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, unlessThrown } from "@quorumfs/core";
 import { localError } from "@quorumfs/platform";
 import { mainStore, spareStore } from "../../machine/adapters/machine-directory.js";
 import type { Finding } from "../finding.js";
@@ -160,17 +160,9 @@ function readableDirectory(directory: string): string {
 }
 
 function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => statSync(path).isDirectory()) ?? false;
 }
 
 function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
+  return unlessThrown(() => readFileSync(path, "utf8")) ?? "";
 }

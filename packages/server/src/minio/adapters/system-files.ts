@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { QuorumError } from "@quorumfs/core";
+import { QuorumError, succeeds, unlessThrown } from "@quorumfs/core";
 import { Drives } from "@quorumfs/platform";
 import { readTextFile } from "@quorumfs/service/settings";
 import type { LocalFiles } from "../local-files.js";
@@ -15,13 +15,7 @@ export const systemFiles: LocalFiles = {
       throw new QuorumError({ code: "invalid_argument", message, cause });
     }
   },
-  list(path) {
-    try {
-      return readdirSync(path);
-    } catch {
-      return undefined;
-    }
-  },
+  list: (path) => unlessThrown(() => readdirSync(path)),
   changedAtMs: (path) => (existsSync(path) ? statSync(path).mtimeMs : 0),
   stateDirectory: (homeDirectory) =>
     isWritable(homeDirectory)
@@ -35,10 +29,5 @@ export const systemFiles: LocalFiles = {
 };
 
 function isWritable(directory: string): boolean {
-  try {
-    accessSync(directory, constants.W_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => accessSync(directory, constants.W_OK));
 }

@@ -1,4 +1,5 @@
 import { readdirSync } from "node:fs";
+import { unlessThrown } from "@quorumfs/core";
 import { openFilesMax } from "@quorumfs/platform";
 
 /** What this process runs on. */
@@ -16,19 +17,11 @@ export function processFacts(): ProcessFacts {
 
 /** Available only on Linux, through /proc. */
 export function filesOpen(): number | undefined {
-  try {
-    // Exclude the descriptor used for the listing itself.
-    return readdirSync("/proc/self/fd").length - 1;
-  } catch {
-    return undefined;
-  }
+  // Exclude the descriptor used for the listing itself.
+  return unlessThrown(() => readdirSync("/proc/self/fd").length - 1);
 }
 
 /** Undefined while the process has no descriptor left, since Linux reports this figure in a file. */
 export function residentBytes(): number | undefined {
-  try {
-    return process.memoryUsage.rss();
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => process.memoryUsage.rss());
 }

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { invalidArgument, type Log, type QuorumError } from "@quorumfs/core";
+import { invalidArgument, type Log, type QuorumError, unlessThrown } from "@quorumfs/core";
 import { DiskKey, doubledFile, type PrivateFile } from "@quorumfs/platform";
 import type { AuthorityFiles } from "../supernode-tls.js";
 
@@ -42,11 +42,7 @@ export function privateKeyFile(
 }
 
 function isGeneratedByUs(chain = ""): boolean {
-  try {
-    return new X509Certificate(chain).subject.startsWith("O=QuorumFS\nCN=Cluster ");
-  } catch {
-    return false;
-  }
+  return unlessThrown(() => new X509Certificate(chain).subject.startsWith("O=QuorumFS\nCN=Cluster ")) ?? false;
 }
 
 function checkAuthority(directory: string, chain: string, key: string): void {

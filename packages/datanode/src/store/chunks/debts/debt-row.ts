@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { checkPath } from "@quorumfs/core";
+import { checkPath, succeeds } from "@quorumfs/core";
 import type { FileOwner } from "../chunk-key.js";
 
 const timeBytes = 8;
@@ -21,10 +21,5 @@ export function isRecent(sinceMs: number, nowMs: number, delayMs: number): boole
 
 /** Other nodes would refuse a damaged path forever. */
 export function isValidOwner({ path }: FileOwner): boolean {
-  try {
-    checkPath(path);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => checkPath(path));
 }
