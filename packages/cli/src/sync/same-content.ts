@@ -1,4 +1,4 @@
-import { hasEnvelope, isContentHash, QuorumError } from "@quorumfs/core";
+import { hasEnvelope, ignore, isContentHash } from "@quorumfs/core";
 import { digestOf, downloading } from "@quorumfs/platform";
 import { hashLocal } from "../adapters/read-local.js";
 import { type Context, readOptions } from "../context.js";
@@ -13,10 +13,7 @@ import type { RemoteTreeFile, TreeFile } from "./tree.js";
 export async function haveSameContent(context: Context, source: TreeFile, target: TreeFile): Promise<boolean> {
   if (mayExpose(source, target)) return areIdentical(context, source, target);
   if (isEncrypted(source) || isEncrypted(target)) {
-    return areIdentical(context, source, target).catch((thrown: unknown) => {
-      if (["permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return false;
-      throw thrown;
-    });
+    return (await areIdentical(context, source, target).catch(ignore("permission_denied", "corrupt"))) ?? false;
   }
   if (target.kind === "remote" && !isContentHash(target.etag)) {
     return source.kind === "remote" && target.kind === "remote" && source.etag === target.etag;

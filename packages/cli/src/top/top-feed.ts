@@ -1,4 +1,4 @@
-import type { Clock } from "@quorumfs/core";
+import { type Clock, pause } from "@quorumfs/core";
 import { type ActivitySample, type ClusterEvent, type QuorumFs, summarizeActivity } from "@quorumfs/client";
 import { readEvents } from "../events/read-events.js";
 import { noData, type TopData } from "./top-state.js";
@@ -95,15 +95,7 @@ export class TopFeed {
       // On failure, keep the last status. An outage is detected by the missing samples.
       const status = await cluster.status({ timeoutMs: statusTimeoutMs, signal }).catch(() => undefined);
       if (status) this.#update({ status }, "other");
-      await new Promise<void>((resolve) => {
-        const end = (): void => {
-          cancel();
-          signal.removeEventListener("abort", end);
-          resolve();
-        };
-        const cancel = clock.after(statusEveryMs, end);
-        signal.addEventListener("abort", end);
-      });
+      await pause(clock, statusEveryMs, signal);
     }
   }
 

@@ -3,6 +3,7 @@ import {
   type ByteSource,
   type Clock,
   type CopyJudgement,
+  ignore,
   isContentHash,
   type ListingGaps,
   missingLock,
@@ -228,12 +229,7 @@ async function defectOf(
 
 async function hasSameContent({ source, target }: Sides, path: string, file: TargetFile): Promise<boolean> {
   const expected = isContentHash(file.etag) ? file.etag : await downloading(await source.read(path), digestOf);
-  try {
-    return (await target.digest(path, file)) === expected;
-  } catch (thrown) {
-    if (QuorumError.from(thrown).code === "corrupt") return false;
-    throw thrown;
-  }
+  return (await target.digest(path, file).catch(ignore("corrupt"))) === expected;
 }
 
 async function requireListed(target: Target, path: string): Promise<void> {

@@ -3,7 +3,7 @@
  * after a minute of silence, so the response starts after a few seconds and sends spaces until the result is ready. An
  * error then arrives with status 200, which SDKs expect for these operations.
  */
-import { type CancelTimer, type Clock, noop } from "@quorumfs/core";
+import { within } from "@quorumfs/core";
 import type { Call } from "../operations/call.js";
 import { S3Error } from "../s3-error.js";
 import { type Answer, type AnswerHeaders, errorDocument } from "./answer.js";
@@ -32,7 +32,7 @@ export async function slowAnswer(
   const { clock } = call.context;
   let hasStarted = false;
   const pendingResult = work(() => hasStarted);
-  const earlyResult = await withTimeout(clock, startAfterMs, pendingResult);
+  const earlyResult = await within(clock, startAfterMs, pendingResult, undefined);
   if (earlyResult !== undefined) return { status: 200, ...earlyResult };
   hasStarted = true;
   // Catch here, because nothing awaits this promise if the client disconnects.
@@ -43,25 +43,12 @@ export async function slowAnswer(
   async function* answer(): AsyncGenerator<Uint8Array, void, undefined> {
     yield Buffer.from(declaration);
     for (;;) {
-      const text = await withTimeout(clock, spaceEveryMs, finalBody);
+      const text = await within(clock, spaceEveryMs, finalBody, undefined);
       if (text !== undefined) return yield Buffer.from(text.replace(declaration, ""));
       yield Buffer.from(" ");
     }
   }
   return { status: 200, headers: { "Content-Type": "application/xml" }, body: answer() };
-}
-
-/** @returns undefined on timeout */
-async function withTimeout<Value>(clock: Clock, ms: number, value: Promise<Value>): Promise<Value | undefined> {
-  let cancel: CancelTimer = noop;
-  const timeout = new Promise<undefined>((resolve) => {
-    cancel = clock.after(ms, () => resolve(undefined));
-  });
-  try {
-    return await Promise.race([value, timeout]);
-  } finally {
-    cancel();
-  }
 }
 
 /** The error document for a response that has already started. */

@@ -1,5 +1,5 @@
 import type { NamedKeys } from "@quorumfs/console";
-import { QuorumError } from "@quorumfs/core";
+import { ignore, QuorumError } from "@quorumfs/core";
 import { unwrapWithNamedKey } from "@quorumfs/platform";
 import type { KeyHolder } from "@quorumfs/supernode";
 
@@ -23,10 +23,7 @@ export function keyHolderOf(
     unwrap: (file) => withKeys((keys) => unwrapWithNamedKey(file, keys).catch(rethrowForClient)),
     readStart: (name, options) =>
       withKeys(({ record }) =>
-        record.options.cluster.get(name, { ...options, ciphertext: true }).catch((thrown: unknown) => {
-          if (QuorumError.from(thrown).code === "not_found") return undefined;
-          throw thrown;
-        }),
+        record.options.cluster.get(name, { ...options, ciphertext: true }).catch(ignore("not_found")),
       ),
   };
 }

@@ -5,6 +5,7 @@ import {
   type CancelSignal,
   type Channel,
   type Clock,
+  ignore,
   type Method,
   type Network,
   type NodeId,
@@ -96,19 +97,15 @@ export class DataNodes {
     versionId = "",
   ): Promise<FileInfo | undefined> {
     const [channel, options] = [this.#nextChannel(), { timeoutMs: answerTimeoutMs }];
-    try {
-      const found = await (versionId || file.snapshot
+    const request =
+      versionId || file.snapshot
         ? channel.unary(FileServiceService.readVersion, { ...file, versionId, withContent: false }, options)
         : channel.unary(
             FileServiceService.stat,
             { ...file, consistency: Consistency.CONSISTENCY_UNSPECIFIED },
             options,
-          ));
-      return found.file;
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "not_found") return undefined;
-      throw thrown;
-    }
+          );
+    return (await request.catch(ignore("not_found")))?.file;
   }
 
   /** Idempotent. */

@@ -13,6 +13,7 @@ import {
   entryPrefix,
   hasBlock,
   hasVersions,
+  ignore,
   inlineBytesMax,
   type ListedFile,
   type ListQuery,
@@ -67,12 +68,7 @@ export class VersionHistory {
     const { bucket, path, deadlineMs, tracer } = file;
     const readFields = { withContent, withTombstone: true, consistency: "linearizable" } as const;
     const request = { bucket, path, deadlineMs, tracer, ...readFields };
-    try {
-      return await asPromise<ReadResult>((done) => this.#coordinator.read(request, done), signal);
-    } catch (thrown) {
-      if (QuorumError.from(thrown).code === "not_found") return undefined;
-      throw thrown;
-    }
+    return asPromise<ReadResult>((done) => this.#coordinator.read(request, done), signal).catch(ignore("not_found"));
   }
 
   /** Reads the stored entry of one version, ignoring any pending change in the head. */

@@ -5,6 +5,7 @@ import {
   type Electorate,
   type ErrorDetails,
   type FailedCondition,
+  ignore,
   isDeleteMarker,
   type KeyGuard,
   keyGuardError,
@@ -144,8 +145,5 @@ function failure(code: QuorumError["code"], message: string, details: ErrorDetai
 
 /** @returns undefined if the read meets a record that its only replica has lost. That replica reports it. */
 export function unlessLost<Result>(read: Promise<Result>): Promise<Result | undefined> {
-  return read.catch((thrown: unknown) => {
-    if (QuorumError.from(thrown).code === "corrupt") return undefined;
-    throw thrown;
-  });
+  return read.catch(ignore("corrupt"));
 }
