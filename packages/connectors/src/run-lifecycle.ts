@@ -10,10 +10,6 @@ export async function runLifecycle(
   options: RunLifecycleOptions,
 ): Promise<void> {
   // A leader that steps down waits for its passes before it stands for election again, or stops.
-  const fs = await connect({ ...cluster, pinWrites: false, failFast: false, signal: options.signal });
-  try {
-    await fs.lifecycle.run(bucket, options);
-  } finally {
-    await fs.close();
-  }
+  await using fs = await connect({ ...cluster, pinWrites: false, failFast: false, signal: options.signal });
+  await fs.lifecycle.run(bucket, options);
 }

@@ -57,19 +57,16 @@ export class Connection {
     return login ? { ...(login instanceof RenewedLogin ? login.current : login), forwardedFor } : undefined;
   }
 
-  /**
-   * Keeps the client open while it is in use.
-   *
-   * @returns a function that releases it
-   */
-  acquire(): () => void {
+  /** Keeps the client open until the result is disposed. */
+  acquire(): Disposable {
     this.#holders += 1;
     this.#cancelIdleTimer?.();
-    return () => {
+    const release = (): void => {
       this.#holders -= 1;
       if (this.#holders > 0 || this.#closed) return;
       this.#cancelIdleTimer = this.#options.clock.after(idleMs, () => void this.#disconnect());
     };
+    return { [Symbol.dispose]: release };
   }
 
   /** Idempotent. */

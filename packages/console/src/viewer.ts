@@ -75,7 +75,7 @@ export class Viewer {
    * @throws QuorumError `unavailable` if the cluster does not answer
    */
   async identify(): Promise<Sharer | QuorumError> {
-    const release = this.connection.acquire();
+    using _held = this.connection.acquire();
     try {
       // Every login may request the status, whatever its rights.
       const { name = "", parent = name, allow = [] } = (await (await this.connection.client()).status()).key ?? {};
@@ -85,8 +85,6 @@ export class Viewer {
       const error = QuorumError.from(thrown);
       if (error.code === "permission_denied") return error;
       throw error;
-    } finally {
-      release();
     }
   }
 

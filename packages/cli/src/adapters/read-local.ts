@@ -94,6 +94,10 @@ export class LocalFileReader implements ByteSource {
   async close(): Promise<void> {
     await this.#handle.close();
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
 }
 
 /** Files in /proc report a size of 0 although they have content. */
@@ -104,13 +108,9 @@ async function hasHiddenSize(handle: OpenFile): Promise<boolean> {
 
 /** The SHA-256 of a local file in hexadecimal, which is what its etag would be. @throws QuorumError */
 export async function hashLocal(path: string, digests: LocalDigests): Promise<string> {
-  const reader = await LocalFileReader.open(path);
-  try {
-    const remember = reader.rememberIn(digests);
-    const digest = await digestOf(reader, { size: reader.size });
-    remember(digest);
-    return digest;
-  } finally {
-    await reader.close();
-  }
+  await using reader = await LocalFileReader.open(path);
+  const remember = reader.rememberIn(digests);
+  const digest = await digestOf(reader, { size: reader.size });
+  remember(digest);
+  return digest;
 }

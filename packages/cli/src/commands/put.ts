@@ -248,14 +248,12 @@ async function appendTo(
     onProgress: (progress: Parameters<FileMeter["progress"]>[0]) => meter.progress(progress),
   };
   if (path === undefined) return cluster.append(name, context.terminal.input(), options);
-  const reader = await LocalFileReader.open(path);
+  await using reader = await LocalFileReader.open(path);
   try {
     const { size } = reader;
     return await cluster.append(name, reader, { ...options, ...(size === undefined ? {} : { size }) });
   } catch (thrown) {
     throw reader.failure ?? thrown;
-  } finally {
-    await reader.close();
   }
 }
 

@@ -350,29 +350,26 @@ async function pair(
 ): Promise<void> {
   const call = operationOptions(context);
   const address = { ...findContext(await readContexts(context.environment), name), context: name };
-  const [cluster, other] = [await context.cluster(), await context.connect(address)];
-  try {
-    const [ours, theirs] = [await cluster.sites.status(call), await other.sites.status(call)];
-    if (ours.clusterId === theirs.clusterId) throw invalidArgument(`context ${name} is this cluster`);
-    const knownName = theirs.sites.find(({ clusterId }) => clusterId === ours.clusterId)?.name;
-    const ownName = values.as ?? knownName ?? context.config.context ?? "main";
-    if (!values.as && !knownName && theirs.sites.some((one) => one.name === ownName))
-      throw invalidArgument(
-        `site ${name} knows another cluster as ${ownName}; choose a name with --as, or that one to replace it`,
-      );
-    const here = { cluster, address: context.config, clusterId: ours.clusterId, name: ownName };
-    const there = { cluster: other, address, clusterId: theirs.clusterId, name };
-    const earlier = ours.sites.find((one) => one.name === name) ?? theirs.sites.find((one) => one.name === ownName);
-    const sharesUsers = values.users ?? earlier?.sharesUsers ?? false;
-    await register(context, { site: there, at: here, sharesUsers });
-    await register(context, { site: here, at: there, sharesUsers });
-    const obstacles = await obstaclesBetween(here, there, { signal: context.signal });
-    if (obstacles.length === 0) return;
-    if (!earlier) await Promise.all([forget(context, cluster, there), forget(context, other, here)]);
-    throw new QuorumError({ code: "precondition_failed", message: obstacles.join("; ") });
-  } finally {
-    await other.close();
-  }
+  const cluster = await context.cluster();
+  await using other = await context.connect(address);
+  const [ours, theirs] = [await cluster.sites.status(call), await other.sites.status(call)];
+  if (ours.clusterId === theirs.clusterId) throw invalidArgument(`context ${name} is this cluster`);
+  const knownName = theirs.sites.find(({ clusterId }) => clusterId === ours.clusterId)?.name;
+  const ownName = values.as ?? knownName ?? context.config.context ?? "main";
+  if (!values.as && !knownName && theirs.sites.some((one) => one.name === ownName))
+    throw invalidArgument(
+      `site ${name} knows another cluster as ${ownName}; choose a name with --as, or that one to replace it`,
+    );
+  const here = { cluster, address: context.config, clusterId: ours.clusterId, name: ownName };
+  const there = { cluster: other, address, clusterId: theirs.clusterId, name };
+  const earlier = ours.sites.find((one) => one.name === name) ?? theirs.sites.find((one) => one.name === ownName);
+  const sharesUsers = values.users ?? earlier?.sharesUsers ?? false;
+  await register(context, { site: there, at: here, sharesUsers });
+  await register(context, { site: here, at: there, sharesUsers });
+  const obstacles = await obstaclesBetween(here, there, { signal: context.signal });
+  if (obstacles.length === 0) return;
+  if (!earlier) await Promise.all([forget(context, cluster, there), forget(context, other, here)]);
+  throw new QuorumError({ code: "precondition_failed", message: obstacles.join("; ") });
 }
 
 async function register(context: Context, options: { site: Side; at: Side; sharesUsers: boolean }): Promise<void> {

@@ -12,7 +12,7 @@ export async function uploadSalvaged(
   { path, name, meter, options }: { path: string; name: string; meter: FileMeter; options: PutOptions },
 ): Promise<PutResult> {
   const cluster = await context.cluster();
-  const reader = await LocalFileReader.open(path);
+  await using reader = await LocalFileReader.open(path);
   try {
     let attributes: Record<string, string> | undefined;
     const writeTo = (sink: ByteSink) =>
@@ -37,8 +37,6 @@ export async function uploadSalvaged(
     );
   } catch (thrown) {
     throw reader.failure ?? thrown;
-  } finally {
-    await reader.close();
   }
 }
 

@@ -41,60 +41,56 @@ export async function upload(
   context: Context,
   { path, name, meter, options, resume, preserve }: Upload,
 ): Promise<Uploaded> {
-  const reader = await LocalFileReader.open(path);
+  await using reader = await LocalFileReader.open(path);
+  const { size } = reader;
+  const cluster = await context.cluster();
+  // With `--repeat`, the user supplies the request id that a checkpoint would otherwise keep.
+  const hasUserRequestId = options.requestId !== undefined;
+  const isEncrypted = encrypts(cluster, name, options);
+  const checkpoint =
+    size === undefined || size < checkpointBytesMin || hasUserRequestId
+      ? undefined
+      : await beginCheckpoint(context, { name, path: resolve(path), size, modifiedMs: reader.modifiedMs }, resume);
+  const remember = reader.rememberIn(context.digests);
+  let durableBytes = 0;
+  let resumedBytes = 0;
+  let result: PutResult;
   try {
-    const { size } = reader;
-    const cluster = await context.cluster();
-    // With `--repeat`, the user supplies the request id that a checkpoint would otherwise keep.
-    const hasUserRequestId = options.requestId !== undefined;
-    const isEncrypted = encrypts(cluster, name, options);
-    const checkpoint =
-      size === undefined || size < checkpointBytesMin || hasUserRequestId
-        ? undefined
-        : await beginCheckpoint(context, { name, path: resolve(path), size, modifiedMs: reader.modifiedMs }, resume);
-    const remember = reader.rememberIn(context.digests);
-    let durableBytes = 0;
-    let resumedBytes = 0;
-    let result: PutResult;
-    try {
-      result = await cluster.put(name, reader, {
-        ...operationOptions(context),
-        ...options,
-        attributes: {
-          ...typeAttribute([name, path], options.attributes),
-          ...(preserve && metadataAttributes(reader)),
-          ...options.attributes,
-        },
-        ...(size === undefined ? {} : { size }),
-        ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
-        ...(hasUserRequestId ? { resume: true } : {}),
-        ...(checkpoint?.isResumed ? { resume: true, mayHaveRun: checkpoint.mayHaveRun } : {}),
-        // Keep the chunks only if a later run can know their request id. With a checkpoint but no `resume`, the SDK's
-        // default applies: it keeps them unless the put failed with `resource_exhausted`.
-        ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: hasUserRequestId }),
-        onCommit: () => checkpoint?.committing(),
-        onProgress: (progress) => {
-          if (!isEncrypted) ({ bytes: durableBytes, resumedBytes } = progress);
-          checkpoint?.progressed();
-          meter.progress(progress);
-        },
-      });
-    } catch (thrown) {
-      const error = reader.failure ?? QuorumError.from(thrown);
-      if (checkpoint) await keepOrRemoveCheckpoint(context, { checkpoint, error, resume, durableBytes });
-      throw error;
-    }
-    await checkpoint?.remove();
-    const { file } = result;
-    // The etag of an encrypted file is the hash of its ciphertext.
-    if (isContentHash(file.etag) && !hasEnvelope(file)) remember(file.etag);
-    if (resumedBytes > 0 && !context.config.quiet)
-      context.printer.note(`quorumfs: resumed ${path}: ${sizeText(resumedBytes)} had already been uploaded`);
-    const isOutdated = checkpoint?.isResumed === true && (await hasChanged(context, result));
-    return { result, resumedBytes, isOutdated };
-  } finally {
-    await reader.close();
+    result = await cluster.put(name, reader, {
+      ...operationOptions(context),
+      ...options,
+      attributes: {
+        ...typeAttribute([name, path], options.attributes),
+        ...(preserve && metadataAttributes(reader)),
+        ...options.attributes,
+      },
+      ...(size === undefined ? {} : { size }),
+      ...(checkpoint ? { requestId: checkpoint.requestId } : {}),
+      ...(hasUserRequestId ? { resume: true } : {}),
+      ...(checkpoint?.isResumed ? { resume: true, mayHaveRun: checkpoint.mayHaveRun } : {}),
+      // Keep the chunks only if a later run can know their request id. With a checkpoint but no `resume`, the SDK's
+      // default applies: it keeps them unless the put failed with `resource_exhausted`.
+      ...(checkpoint ? resume && { keepOnFailure: true } : { keepOnFailure: hasUserRequestId }),
+      onCommit: () => checkpoint?.committing(),
+      onProgress: (progress) => {
+        if (!isEncrypted) ({ bytes: durableBytes, resumedBytes } = progress);
+        checkpoint?.progressed();
+        meter.progress(progress);
+      },
+    });
+  } catch (thrown) {
+    const error = reader.failure ?? QuorumError.from(thrown);
+    if (checkpoint) await keepOrRemoveCheckpoint(context, { checkpoint, error, resume, durableBytes });
+    throw error;
   }
+  await checkpoint?.remove();
+  const { file } = result;
+  // The etag of an encrypted file is the hash of its ciphertext.
+  if (isContentHash(file.etag) && !hasEnvelope(file)) remember(file.etag);
+  if (resumedBytes > 0 && !context.config.quiet)
+    context.printer.note(`quorumfs: resumed ${path}: ${sizeText(resumedBytes)} had already been uploaded`);
+  const isOutdated = checkpoint?.isResumed === true && (await hasChanged(context, result));
+  return { result, resumedBytes, isOutdated };
 }
 
 /** An encrypted upload keeps nothing that a later one could continue. */

@@ -118,16 +118,12 @@ export class NamedKeys {
       const message = "the bucket takes only encrypted content; give this server --kms-key-file or --kms-vault";
       throw new QuorumError({ code: "permission_denied", message });
     }
-    const release = own.acquire();
-    try {
-      const cluster = await own.client();
-      // The connection gets a new client after an idle time.
-      if (this.#accepted?.record.options.cluster !== cluster)
-        this.#accepted = new AcceptedKeys(service, new KeyRecord({ cluster, clock }));
-      return await use(this.#accepted);
-    } finally {
-      release();
-    }
+    using _held = own.acquire();
+    const cluster = await own.client();
+    // The connection gets a new client after an idle time.
+    if (this.#accepted?.record.options.cluster !== cluster)
+      this.#accepted = new AcceptedKeys(service, new KeyRecord({ cluster, clock }));
+    return await use(this.#accepted);
   }
 }
 

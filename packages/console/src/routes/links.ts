@@ -136,7 +136,7 @@ async function requireAllowed(link: SealedLink, { request, signal }: RequestCont
     action: link.method === "GET" ? "s3:GetObject" : "s3:PutObject",
     resource: `${link.bucket}/${link.path}`,
   };
-  const release = own.acquire();
+  using _held = own.acquire();
   try {
     const { access } = await own.client();
     for (const context of conditionsOf(request)) {
@@ -145,8 +145,6 @@ async function requireAllowed(link: SealedLink, { request, signal }: RequestCont
   } catch (thrown) {
     // The key has been deleted.
     throw QuorumError.from(thrown).code === "not_found" ? withdrawn() : thrown;
-  } finally {
-    release();
   }
 }
 

@@ -79,12 +79,8 @@ export class Logouts {
 
   async #withCluster<Result>(action: (cluster: QuorumFs) => Promise<Result>): Promise<Result> {
     const { own } = this.#options;
-    const release = own.acquire();
-    try {
-      return await action(await own.client());
-    } finally {
-      release();
-    }
+    using _held = own.acquire();
+    return await action(await own.client());
   }
 }
 

@@ -105,12 +105,12 @@ async function withinSession(
   { isOpen, response }: { readonly isOpen: boolean; readonly response: ServerResponse },
   runRoute: () => Promise<unknown>,
 ): Promise<unknown> {
-  const releaseConnection = session.viewer.connection.acquire();
+  const held = session.viewer.connection.acquire();
   // A logout must still get its response.
   const removeEndListener = isOpen ? () => undefined : session.onEnd(() => response.destroy());
   response.once("close", () => {
     removeEndListener();
-    releaseConnection();
+    held[Symbol.dispose]();
   });
   try {
     return await runRoute();

@@ -16,7 +16,7 @@ export async function deleteLeftovers(
   signal: AbortSignal,
 ): Promise<string | null> {
   const prefix = `workload/${runId}/`;
-  const release = connection.acquire();
+  using _held = connection.acquire();
   try {
     const client = await connection.client();
     const isVersioned = client.buckets.known().some(({ name, versioning }) => name === bucket && versioning);
@@ -37,7 +37,5 @@ export async function deleteLeftovers(
     const { code, message } = QuorumError.from(thrown);
     // Without the bucket, there are no files.
     return code === "not_found" ? null : `files may be left in ${bucket}/${prefix}: ${message}`;
-  } finally {
-    release();
   }
 }

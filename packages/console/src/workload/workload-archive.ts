@@ -17,14 +17,12 @@ export class WorkloadArchive {
   }
 
   async save(run: WorkloadRun): Promise<void> {
-    const release = this.#connection.acquire();
+    using _held = this.#connection.acquire();
     try {
       const client = await this.#connection.client();
       await client.workloadReports.save(JSON.stringify({ format, run }), { timeoutMs });
     } catch (thrown) {
       this.#log.warn("console.workload-not-saved", { run: run.id, reason: QuorumError.from(thrown).message });
-    } finally {
-      release();
     }
   }
 

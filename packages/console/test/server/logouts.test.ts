@@ -1,5 +1,5 @@
 import { expect, test } from "@jest/globals";
-import { noop, silentLog } from "@quorumfs/core";
+import { silentLog } from "@quorumfs/core";
 import { startCluster, waitUntil } from "@quorumfs/test-support";
 import { VirtualClock } from "@quorumfs/test-support/fakes";
 import { Logouts } from "../../src/server/logouts.js";
@@ -10,7 +10,7 @@ test("a logout reaches another console, also if the cluster could not store it a
   const clock = new VirtualClock();
   let isReachable = false;
   const own = {
-    acquire: () => noop,
+    acquire: () => new DisposableStack(),
     client: () => (isReachable ? Promise.resolve(client) : Promise.reject(new Error("cut"))),
   };
   const [here, there] = [1, 2].map(() => new Logouts({ own, clock, log: silentLog }));

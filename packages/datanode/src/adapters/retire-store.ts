@@ -38,16 +38,13 @@ export async function retireStore(
   const row = (await readIdentityCopy(store))?.member;
   const member = row ? decodeMember(Buffer.from(row, "base64")) : undefined;
   if (member?.clusterId !== lost.clusterId || !lost.nodes.includes(member.nodeId)) return false;
-  const unlock = lockDirectory(dataDirectory, { stores: [store] });
-  try {
-    // The cluster refuses a lost node's certificate. The store goes last, so that an interrupted call can be repeated.
-    rmSync(join(dataDirectory, "tls"), { recursive: true, force: true });
-    setSpareAside(dataDirectory);
-    // A store in the metadata directory only loses its link, and stays there like that of a swapped disk.
-    if (storesDirectory === dataDirectory) setStoreAside({ dataDirectory, store: mainStore });
-    else rmSync(join(dataDirectory, mainStore));
-    return true;
-  } finally {
-    unlock();
-  }
+  using cleanup = new DisposableStack();
+  cleanup.defer(lockDirectory(dataDirectory, { stores: [store] }));
+  // The cluster refuses a lost node's certificate. The store goes last, so that an interrupted call can be repeated.
+  rmSync(join(dataDirectory, "tls"), { recursive: true, force: true });
+  setSpareAside(dataDirectory);
+  // A store in the metadata directory only loses its link, and stays there like that of a swapped disk.
+  if (storesDirectory === dataDirectory) setStoreAside({ dataDirectory, store: mainStore });
+  else rmSync(join(dataDirectory, mainStore));
+  return true;
 }

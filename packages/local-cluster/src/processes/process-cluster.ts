@@ -216,17 +216,13 @@ export class ProcessCluster implements AsyncDisposable {
    * @throws QuorumError `unavailable`, saying what is missing
    */
   async ready(timeoutMs: number): Promise<void> {
-    const client = await connect({ endpoints: this.endpoints, timeoutMs });
-    try {
-      await waitUntil({
-        what: "the cluster accepts writes",
-        condition: () => this.#acceptsWrites(client),
-        timeoutMs,
-        clock: this.#clock,
-      });
-    } finally {
-      await client.close();
-    }
+    await using client = await connect({ endpoints: this.endpoints, timeoutMs });
+    await waitUntil({
+      what: "the cluster accepts writes",
+      condition: () => this.#acceptsWrites(client),
+      timeoutMs,
+      clock: this.#clock,
+    });
   }
 
   /** Gracefully stops the DataNodes, then the SuperNode. Idempotent. */

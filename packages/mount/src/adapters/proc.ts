@@ -55,14 +55,10 @@ function executableOf(pid: number): string {
 }
 
 function descriptorsOf(pid: string, countMax: number): string[] {
-  const directory = opendirSync(`/proc/${pid}/fdinfo`);
-  try {
-    const names: string[] = [];
-    for (let entry; names.length < countMax && (entry = directory.readSync());) names.push(entry.name);
-    return names;
-  } finally {
-    directory.closeSync();
-  }
+  using directory = opendirSync(`/proc/${pid}/fdinfo`);
+  const names: string[] = [];
+  for (let entry; names.length < countMax && (entry = directory.readSync());) names.push(entry.name);
+  return names;
 }
 
 function mountsOf(pid: string): Record<"id" | "device" | "path", string>[] {

@@ -30,18 +30,15 @@ export async function readSmallStream(
 
 /** Like {@link readSmallFile}, but synchronous, for process startup. */
 export function readSmallFileSync(path: string, bytesMax = smallFileBytesMax): Buffer {
-  const file = openSync(path, "r");
-  try {
-    const bytes = Buffer.allocUnsafe(bytesMax + 1);
-    for (let length = 0; length <= bytesMax;) {
-      const count = readSync(file, bytes, length, bytes.length - length, null);
-      if (count === 0) return bytes.subarray(0, length);
-      length += count;
-    }
-    throw tooLarge(path, bytesMax);
-  } finally {
-    closeSync(file);
+  using cleanup = new DisposableStack();
+  const file = cleanup.adopt(openSync(path, "r"), closeSync);
+  const bytes = Buffer.allocUnsafe(bytesMax + 1);
+  for (let length = 0; length <= bytesMax;) {
+    const count = readSync(file, bytes, length, bytes.length - length, null);
+    if (count === 0) return bytes.subarray(0, length);
+    length += count;
   }
+  throw tooLarge(path, bytesMax);
 }
 
 function tooLarge(name: string, bytesMax: number): Error {

@@ -115,12 +115,9 @@ export class InPlaceShrink {
     const { directory, tables, exclusively } = this.#options;
     return exclusively(async () => {
       tables.requireWritable();
-      const descriptor = openSync(join(directory, "data.mdb"), "r+");
-      try {
-        return await use(descriptor);
-      } finally {
-        closeSync(descriptor);
-      }
+      using cleanup = new DisposableStack();
+      const descriptor = cleanup.adopt(openSync(join(directory, "data.mdb"), "r+"), closeSync);
+      return await use(descriptor);
     });
   }
 

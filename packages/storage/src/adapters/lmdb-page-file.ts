@@ -42,29 +42,27 @@ const markerPathOf = (path: string): string => `${path}.damaged`;
 export function checkLmdbTrees(path: string, log?: Log, rowChecks?: Readonly<Record<string, RowCheck>>): void {
   const descriptor = openIfExists(path);
   if (descriptor === undefined) return;
-  try {
-    const { size } = fstatSync(descriptor);
-    if (size === 0 || !isCheckedAtStart(path)) return;
-    // A bad sector in a free page does no harm.
-    if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
-    const file = pageFile(() => descriptor);
-    using ahead = new ReadAhead({ path, size });
-    const onProgress = occasionally(
-      (fields) => log?.info("store.checking", { path, ...fields }),
-      () => performance.now(),
-    );
-    const checked = withCheckProgress({ ...file, readAhead: ahead.ofPages(file.pageBytes) }, onProgress);
-    const damage = findTreeDamage(checked, undefined, rowChecks);
-    if (damage) {
-      const flipped = locateFlippedBit(file, damage);
-      if (!flipped) throw uncorrectableError(path, damage);
-      flipBack(path, flipped.page * file.pageBytes * 8 + flipped.bit);
-      log?.warn("store.bit-put-right", { path, page: flipped.page, bit: flipped.bit, damage: damage.message });
-    }
-    removeMark(path);
-  } finally {
-    closeSync(descriptor);
+  using cleanup = new DisposableStack();
+  cleanup.adopt(descriptor, closeSync);
+  const { size } = fstatSync(descriptor);
+  if (size === 0 || !isCheckedAtStart(path)) return;
+  // A bad sector in a free page does no harm.
+  if (size <= checkedAtStartBytesMax) unlessDamaged(() => warmCache(descriptor, size));
+  const file = pageFile(() => descriptor);
+  using ahead = new ReadAhead({ path, size });
+  const onProgress = occasionally(
+    (fields) => log?.info("store.checking", { path, ...fields }),
+    () => performance.now(),
+  );
+  const checked = withCheckProgress({ ...file, readAhead: ahead.ofPages(file.pageBytes) }, onProgress);
+  const damage = findTreeDamage(checked, undefined, rowChecks);
+  if (damage) {
+    const flipped = locateFlippedBit(file, damage);
+    if (!flipped) throw uncorrectableError(path, damage);
+    flipBack(path, flipped.page * file.pageBytes * 8 + flipped.bit);
+    log?.warn("store.bit-put-right", { path, page: flipped.page, bit: flipped.bit, damage: damage.message });
   }
+  removeMark(path);
 }
 
 export function isCheckedAtStart(path: string): boolean {
@@ -116,17 +114,14 @@ function uncorrectableError(path: string, cause: Error): QuorumError {
 }
 
 function flipBack(path: string, bit: number): void {
-  const descriptor = openSync(path, "r+");
-  try {
-    const byte = Buffer.alloc(1);
-    const position = Math.floor(bit / 8);
-    readSync(descriptor, byte, 0, 1, position);
-    byte.writeUInt8(byte.readUInt8() ^ (1 << (bit % 8)));
-    writeSync(descriptor, byte, 0, 1, position);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  using cleanup = new DisposableStack();
+  const descriptor = cleanup.adopt(openSync(path, "r+"), closeSync);
+  const byte = Buffer.alloc(1);
+  const position = Math.floor(bit / 8);
+  readSync(descriptor, byte, 0, 1, position);
+  byte.writeUInt8(byte.readUInt8() ^ (1 << (bit % 8)));
+  writeSync(descriptor, byte, 0, 1, position);
+  fsyncSync(descriptor);
 }
 
 /** How a store reads its file, and the clock that times it. Both reads return the number of bytes. */

@@ -69,7 +69,8 @@ export async function mendStore(options: MendOptions): Promise<boolean> {
   if (!mark || !existsSync(path) || statSync(path).size <= checkedAtStartBytesMax) return false;
   if (isBeingRebuilt(directory) || existsSync(join(directory, "plain")) || (!keys && isEncrypted(directory)))
     return false;
-  const unlock = lockDirectory(directory);
+  using cleanup = new DisposableStack();
+  cleanup.defer(lockDirectory(directory));
   try {
     checkLmdbHeader(path);
     // With the mark, opening the tables would check them all.
@@ -81,8 +82,6 @@ export async function mendStore(options: MendOptions): Promise<boolean> {
     markDamaged(path, new Error(mark.damage));
     log.warn("store.not-mended", { directory, reason: QuorumError.from(cause).message });
     return false;
-  } finally {
-    unlock();
   }
 }
 
@@ -173,16 +172,13 @@ class Mender {
   }
 
   #read<Result>(table: string, use: (suspect: SuspectTable) => Result): Result {
-    const descriptor = openSync(this.#path, "r");
-    try {
-      const [file, tolerant] = [pageFile(() => descriptor), tolerantPages(this.#path, descriptor)];
-      const commit = newestCommit(file);
-      const tree = tablesOf(file, commit).get(table);
-      if (!tree) throw new TreeDamage(`table ${table} is missing`);
-      const { pages: free } = freePagesOf(file, commit);
-      return use({ file, tolerant, commit, free, tree, check: this.#options.rowChecks[table] });
-    } finally {
-      closeSync(descriptor);
-    }
+    using cleanup = new DisposableStack();
+    const descriptor = cleanup.adopt(openSync(this.#path, "r"), closeSync);
+    const [file, tolerant] = [pageFile(() => descriptor), tolerantPages(this.#path, descriptor)];
+    const commit = newestCommit(file);
+    const tree = tablesOf(file, commit).get(table);
+    if (!tree) throw new TreeDamage(`table ${table} is missing`);
+    const { pages: free } = freePagesOf(file, commit);
+    return use({ file, tolerant, commit, free, tree, check: this.#options.rowChecks[table] });
   }
 }

@@ -64,7 +64,8 @@ export async function rebuildStore<Plan extends RebuiltStore>(
   plan: (damaged: DamagedStore) => Plan,
 ): Promise<{ readonly plan: Plan; readonly original: string | undefined }> {
   const { directory, keys } = options;
-  const unlock = lockDirectory(directory);
+  using cleanup = new DisposableStack();
+  cleanup.defer(lockDirectory(directory));
   const draft = join(directory, "rebuilding");
   let [rowsInAll, isWriting] = [0, false];
   const onProgress = (progress: Progress): void => {
@@ -103,8 +104,6 @@ export async function rebuildStore<Plan extends RebuiltStore>(
       `cannot rebuild the damaged store in ${directory}: ${QuorumError.from(cause).message}; ` +
       "keep all its files, make room for a second copy of them or move the data directory to a sound disk, and start again";
     throw new QuorumError({ code: "unavailable", message, cause });
-  } finally {
-    unlock();
   }
 }
 

@@ -4,10 +4,7 @@ import { closeSync, fsyncSync, openSync } from "node:fs";
 export function syncDirectory(directory: string): void {
   // Windows cannot fsync a directory; it keeps directory entries consistent by itself.
   if (process.platform === "win32") return;
-  const descriptor = openSync(directory, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  using cleanup = new DisposableStack();
+  const descriptor = cleanup.adopt(openSync(directory, "r"), closeSync);
+  fsyncSync(descriptor);
 }

@@ -85,20 +85,17 @@ async function pair(directories: Directories): Promise<string> {
     throw new QuorumError({ code: "unavailable", message });
   }
   if (!existsSync(join(dataDirectory, mainStore)) && !linkOf(dataDirectory)) requireNoEarlierStore(directories);
-  const unlock = lockDirectory(dataDirectory);
-  try {
-    if (contains(realpathSync(dataDirectory), realpathSync(metadataDirectory))) {
-      throw invalidArgument(`--metadata-dir ${metadataDirectory} is inside ${dataDirectory}; choose one outside it`);
-    }
-    const { id } = linkOf(dataDirectory) ?? (await begin(directories));
-    const home = await complete(id, directories);
-    for (const directory of storesMadeFor(directories).filter((other) => other !== home)) {
-      log.warn("metadata.store-unused", { directory, reason: `an earlier disk at ${dataDirectory} has left it` });
-    }
-    return home;
-  } finally {
-    unlock();
+  using cleanup = new DisposableStack();
+  cleanup.defer(lockDirectory(dataDirectory));
+  if (contains(realpathSync(dataDirectory), realpathSync(metadataDirectory))) {
+    throw invalidArgument(`--metadata-dir ${metadataDirectory} is inside ${dataDirectory}; choose one outside it`);
   }
+  const { id } = linkOf(dataDirectory) ?? (await begin(directories));
+  const home = await complete(id, directories);
+  for (const directory of storesMadeFor(directories).filter((other) => other !== home)) {
+    log.warn("metadata.store-unused", { directory, reason: `an earlier disk at ${dataDirectory} has left it` });
+  }
+  return home;
 }
 
 /** An empty node would take the place of the one whose disk is only not mounted. */
@@ -134,28 +131,25 @@ async function begin({ dataDirectory, metadataDirectory, log }: Directories): Pr
   };
   // A symbolic link to a volume that is not mounted counts too, and cannot be locked.
   const hasRecords = lstatSync(records, { throwIfNoEntry: false }) !== undefined;
-  const unlock = hasRecords ? lockDirectory(records) : undefined;
+  using cleanup = new DisposableStack();
+  if (hasRecords) cleanup.defer(lockDirectory(records));
+  if (existsSync(draft)) await discardCopy(readLink(draft));
+  // Its presence would make an unfinished copy count as complete.
+  if (existsSync(moved)) throw invalidArgument(`${moved} is left from an earlier move; move it elsewhere`);
+  const link = { id: randomBytes(16).toString("hex"), metadataDirectory };
+  const copy = join(metadataDirectory, `${link.id}.new`);
+  await privateFile(draft).write(linkText(link));
   try {
-    if (existsSync(draft)) await discardCopy(readLink(draft));
-    // Its presence would make an unfinished copy count as complete.
-    if (existsSync(moved)) throw invalidArgument(`${moved} is left from an earlier move; move it elsewhere`);
-    const link = { id: randomBytes(16).toString("hex"), metadataDirectory };
-    const copy = join(metadataDirectory, `${link.id}.new`);
-    await privateFile(draft).write(linkText(link));
-    try {
-      await mkdir(copy, { mode: 0o700 });
-      if (hasRecords) await copyStore({ from: records, to: join(copy, mainStore), log });
-      for (const directory of [copy, metadataDirectory]) syncDirectory(directory);
-    } catch (error) {
-      await discardCopy(link);
-      throw error;
-    }
-    if (hasRecords) rename(records, moved);
-    else rename(draft, records);
-    return link;
-  } finally {
-    unlock?.();
+    await mkdir(copy, { mode: 0o700 });
+    if (hasRecords) await copyStore({ from: records, to: join(copy, mainStore), log });
+    for (const directory of [copy, metadataDirectory]) syncDirectory(directory);
+  } catch (error) {
+    await discardCopy(link);
+    throw error;
   }
+  if (hasRecords) rename(records, moved);
+  else rename(draft, records);
+  return link;
 }
 
 /** Steps 4 and 5, as far as they are left. @returns the directory that holds the store */
