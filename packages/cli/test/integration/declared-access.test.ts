@@ -192,7 +192,7 @@ test("at a copy, neither --prune nor an ending touches what came from the source
   for (const name of ["local", "site-0123456789abcdef"]) await keys.create(name, { allow: ["read:docs"] });
   const buckets = { known: () => [{ site: { role: "copy", peer: "main", withUsers: true } }] };
   const nothing = { items: [] };
-  const { steps: planned } = await plan(
+  const planned = await plan(
     { keys: nothing, groups: nothing, policies: nothing },
     { fs: { keys, access, buckets }, options: {}, prune: true, claims: { own: [], others: [], ended: [] } },
   );
@@ -201,7 +201,7 @@ test("at a copy, neither --prune nor an ending touches what came from the source
   const notes = [];
   const own = ["copied", "local"].map((name) => ({ kind: "key", name, given: {} }));
   const planning = { options: {}, claims: { own, others: [], ended: [] }, note: (note) => notes.push(note) };
-  const { ending } = await plan({ keys: nothing }, { ...planning, fs: { keys, access, buckets, status: () => ({}) } });
+  const ending = await plan({ keys: nothing }, { ...planning, fs: { keys, access, buckets, status: () => ({}) } });
   expect(ending.map(({ name }) => name)).toEqual(["local"]);
   expect(notes).toEqual([expect.stringMatching(/key copied .* another site/)]);
 });
