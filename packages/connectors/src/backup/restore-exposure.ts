@@ -95,12 +95,14 @@ function exposureOf(
   ];
   if (title !== undefined) return `${title} has a Deny for ${name} that does not cover ${bucket} here`;
   if (isInternalBucket(name)) return `${name} is only for operators`;
-  if (kept && isPublic(kept, bucket) && !isPublic(documents, name)) return `${bucket} is public, and the backup is not`;
+  if (kept && opennessOf(kept, bucket) > opennessOf(documents, name)) return `${bucket} is more public than the backup`;
   if (kept && !hasBlock(kept, documents)) return `${bucket} lacks the saved public access block`;
   return named || bucket === name ? undefined : `only an operator can tell whether a policy has a Deny for ${name}`;
 }
 
-function isPublic({ policy, acl, publicAccessBlock: block }: BucketSettings, bucket: string): boolean {
+/** ACLs open only the files that have one, whereas a policy may open all. */
+function opennessOf({ policy, acl, publicAccessBlock: block }: BucketSettings, bucket: string): number {
+  if (policy !== undefined && !block?.restrictPublicBuckets && isPolicyPublic(policy, bucket)) return 2;
   const areAclsPublic = block ? !block.ignorePublicAcls : acl !== undefined;
-  return areAclsPublic || (policy !== undefined && !block?.restrictPublicBuckets && isPolicyPublic(policy, bucket));
+  return areAclsPublic ? 1 : 0;
 }

@@ -124,6 +124,8 @@ export class Play implements AsyncDisposable {
         "--allow-loss=acl": ["acl", "rights of anonymous"],
         "--allow-loss=users": ["rights of reader"],
       }[consent] ?? consent.split("=").slice(1);
+    // By the manual, a restore closes a bucket that would show its files to more callers than the source did.
+    if (this.transcript.includes("stays closed to all but you")) lost.push("rights");
     return new Set(this.#command.asked(this.#case).filter((part) => !lost.some((start) => part.startsWith(start))));
   }
 

@@ -128,6 +128,13 @@ describeWith("minio", ...basicStores)("a copy that reports success is whole, and
     },
   );
 
+  test("a restore into a bucket with a public policy opens no file of one that had only a public ACL", async () => {
+    const source = { bucket: { settings: ["acl"] }, writes: [{ kind: "put", path: "a" }] };
+    const target = { bucket: { settings: ["tags"], isPublic: true }, writes: [] };
+    const given = { stores: ["plain", "named keys"], source, target, flags: [] };
+    await check(commands["backup and restore of everything"], given);
+  });
+
   test("a restore opens nothing to a reader whose policy at the target lacks the saved Deny", async () => {
     const writes = [
       { kind: "put", path: "a" },
