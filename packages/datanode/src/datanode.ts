@@ -434,7 +434,7 @@ export async function startDataNode(options: DataNodeOptions): Promise<DataNode>
       return chunks.lostChunks;
     },
     get isTakingInventory() {
-      return chunks.shelvesLeft > 0;
+      return chunks.subdirectoriesLeft > 0;
     },
     get tlsMode() {
       return local.store.view.tlsMode;

@@ -27,14 +27,14 @@ const usualName = /^[0-9a-f]{64}$/;
 const footerBytesMax = 8192;
 
 /** A directory of chunk files. */
-export interface FoundShelf {
+export interface FoundSubdirectory {
   names(): readonly string[];
   /** The file, or only its end. What cannot be read comes back as zeros, or is left out. */
   read(name: string, options?: { readonly lastBytes: number }): Promise<Buffer>;
 }
 
 interface ChunkFile {
-  readonly shelf: FoundShelf;
+  readonly subdirectory: FoundSubdirectory;
   readonly name: string;
 }
 
@@ -51,17 +51,20 @@ export interface ReadChunk {
 
 export class FoundChunks {
   readonly #files = new PackedEntries(entryOffsets.end);
-  /** One for each shelf, and one for each file whose name does not fit into its entry. */
-  readonly #origins: { readonly shelf: FoundShelf; readonly name?: string }[] = [];
+  /** One for each subdirectory, and one for each file whose name does not fit into its entry. */
+  readonly #origins: { readonly subdirectory: FoundSubdirectory; readonly name?: string }[] = [];
   #schemes: Promise<readonly Scheme[]> | undefined;
 
-  constructor(shelves: Iterable<FoundShelf>) {
-    for (const shelf of shelves) {
-      const ofShelf = this.#origins.push({ shelf }) - 1;
-      for (const name of shelf.names()) {
+  constructor(subdirectories: Iterable<FoundSubdirectory>) {
+    for (const subdirectory of subdirectories) {
+      const ofSubdirectory = this.#origins.push({ subdirectory }) - 1;
+      for (const name of subdirectory.names()) {
         const [entry, isUsual] = [Buffer.alloc(entryOffsets.end), usualName.test(name)];
         entry.write(isUsual ? name : keyHashIn(name), "hex");
-        entry.writeUInt32LE(isUsual ? ofShelf : this.#origins.push({ shelf, name }) - 1, entryOffsets.origin);
+        entry.writeUInt32LE(
+          isUsual ? ofSubdirectory : this.#origins.push({ subdirectory, name }) - 1,
+          entryOffsets.origin,
+        );
         this.#files.add(entry);
       }
     }
@@ -72,7 +75,7 @@ export class FoundChunks {
     const keyBytes = chunkKeyBytes(key);
     const damagedCopies: Buffer[] = [];
     for (const file of this.#take(keyBytes)) {
-      const stored = await file.shelf.read(file.name);
+      const stored = await file.subdirectory.read(file.name);
       const bytes = stored.subarray(0, size);
       if (bytes.length === size && crc32c(bytes) === checksum) return { bytes, lostBlocks: [] };
       damagedCopies.push(stored);
@@ -94,7 +97,7 @@ export class FoundChunks {
     for (const entry of this.#files.all()) {
       if (entry[entryOffsets.isRead] === 1) continue;
       const file = this.#fileOf(entry);
-      const end = await file.shelf.read(file.name, { lastBytes: footerBytesMax });
+      const end = await file.subdirectory.read(file.name, { lastBytes: footerBytesMax });
       const length = footerBytesOf(end.subarray(-tailBytes));
       const footer = length === undefined ? undefined : end.subarray(-length);
       const keyBytes = footer && keyInFooter(footer);
@@ -129,7 +132,7 @@ export class FoundChunks {
       const [keyBytes, shardSize] = [chunkKeyBytes({ ...key, shard }), sizeOfShard(shard, size)];
       for (const file of this.#take(keyBytes)) {
         if (shards.has(number) || shards.size === scheme.data) break;
-        const stored = await file.shelf.read(file.name);
+        const stored = await file.subdirectory.read(file.name);
         const bytes = stored.subarray(0, shardSize);
         if (footerOf(keyBytes, shardSize, stored)?.checksum === crc32c(bytes)) shards.set(number, bytes);
       }

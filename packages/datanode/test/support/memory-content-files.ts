@@ -4,10 +4,10 @@ import { assert, type ContentDraft, type ContentFiles, QuorumError } from "@quor
 export class MemoryContentFiles implements ContentFiles {
   readonly #files = new Map<string, Uint8Array>();
   readonly quarantined = new Map<string, Uint8Array>();
-  /** Each file has a shelf of its own. */
+  /** Each file has a subdirectory of its own. */
   readonly shelves = {
     names: async () => this.places.map((place) => place.slice(0, 6)).sort(),
-    list: async (shelf: string) => this.places.filter((place) => place.startsWith(shelf)),
+    list: async (subdirectory: string) => this.places.filter((place) => place.startsWith(subdirectory)),
   };
   readonly #totalBytes: number;
   /** Bytes used by drafts. */

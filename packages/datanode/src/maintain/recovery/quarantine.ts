@@ -27,8 +27,8 @@ const retryLongestMs = 600_000;
 /** The SuperNode says which nodes are in sync within a second of a change, and else every three seconds. */
 const inSyncValidMs = 5000;
 
-/** A shelf has 4,096 files, so a million take four minutes and about 1 % of a core. */
-const shelvesPerSecond = 1;
+/** A subdirectory has 4,096 files, so a million take four minutes and about 1 % of a core. */
+const subdirectoriesPerSecond = 1;
 
 export interface QuarantineOptions extends QuarantineReviewOptions {
   readonly refresh: () => Promise<void>;
@@ -59,9 +59,9 @@ export class Quarantine {
     this.#options = options;
     this.#worker = options.jobs.get("quarantine").worker({ retryLongestMs, work: () => this.#work() });
     const inventory = options.jobs.get("inventory");
-    inventory.limit = () => ({ itemsPerSecond: shelvesPerSecond });
-    inventory.watch(() => ({ items: options.chunks.shelvesLeft }));
-    inventory.worker({ work: (signal) => this.#compareShelves(signal) });
+    inventory.limit = () => ({ itemsPerSecond: subdirectoriesPerSecond });
+    inventory.watch(() => ({ items: options.chunks.subdirectoriesLeft }));
+    inventory.worker({ work: (signal) => this.#compareSubdirectories(signal) });
     options.jobs.get("quarantine").watch(() => ({ items: this.#lastReview?.filesLeft ?? 0 }));
     store.onInstalled((view, before) => {
       // A bucket that was unknown may have come back, or a quorum that the last review lacked.
@@ -113,10 +113,10 @@ export class Quarantine {
   }
 
   /** Finishes the inventory that the start has begun (`inventory.ts`). */
-  async #compareShelves(signal: AbortSignal): Promise<boolean> {
+  async #compareSubdirectories(signal: AbortSignal): Promise<boolean> {
     const { chunks, jobs } = this.#options;
-    while (chunks.shelvesLeft > 0 && !signal.aborted) {
-      if (await chunks.compareShelf(signal)) this.#worker.wake();
+    while (chunks.subdirectoriesLeft > 0 && !signal.aborted) {
+      if (await chunks.compareSubdirectory(signal)) this.#worker.wake();
       await jobs.get("inventory").spend(0, signal);
     }
     return await chunks.saveSummary();

@@ -19,7 +19,7 @@ import { unprovenRecordsOf, unprovenTable } from "../../damage/unproven-records.
 import { voteRowChecks } from "../../store/records/row-checks.js";
 import { rowSearch } from "../../store/records/row-search.js";
 import { type Finding, isLoss } from "../finding.js";
-import { FoundChunks, type FoundShelf } from "../found-chunks.js";
+import { FoundChunks, type FoundSubdirectory } from "../found-chunks.js";
 import { FoundRecords, type FoundStore } from "../found-records.js";
 import { Salvager } from "../salvager.js";
 import { findRemains } from "./find-remains.js";
@@ -100,7 +100,7 @@ export async function salvage(options: SalvageOptions): Promise<SalvageSummary> 
       }
     });
     const records = new FoundRecords([...stores, ...unproven], bucketNamesIn(remains.controlStores, operatorKeys));
-    const chunks = new FoundChunks(remains.homes.flatMap((home) => shelvesIn(home, keys.get(home), findings)));
+    const chunks = new FoundChunks(remains.homes.flatMap((home) => subdirectoriesIn(home, keys.get(home), findings)));
 
     const summary = { files: 0, bytes: 0, losses: 0 };
     const onFinding = (finding: Finding): Promise<void> => {
@@ -171,7 +171,7 @@ function keysOf(
   return keys;
 }
 
-function shelvesIn(home: string, keys: DataKeys | undefined, findings: Finding[]): readonly FoundShelf[] {
+function subdirectoriesIn(home: string, keys: DataKeys | undefined, findings: Finding[]): readonly FoundSubdirectory[] {
   const namesIn = (directory: string): readonly string[] => {
     try {
       return existsSync(directory) ? readdirSync(directory) : [];
@@ -182,8 +182,8 @@ function shelvesIn(home: string, keys: DataKeys | undefined, findings: Finding[]
     }
   };
   // A damaged file in the quarantine may have the blocks that its replacement has lost.
-  const shelves = namesIn(join(home, "chunks")).filter((name) => /^(\d+|quarantine)$/.test(name));
-  return shelves
+  const subdirectories = namesIn(join(home, "chunks")).filter((name) => /^(\d+|quarantine)$/.test(name));
+  return subdirectories
     .map((name) => join(home, "chunks", name))
     .map((directory) => ({
       names: () => filesOfEntries(namesIn(directory)),

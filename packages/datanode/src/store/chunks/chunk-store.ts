@@ -186,19 +186,19 @@ export class ChunkStore {
     return this.#parts.writer.adopt(key, content);
   }
 
-  /** Shelves of files that have not been compared with the rows since the start. */
-  get shelvesLeft(): number {
-    return this.#parts.inventory.shelvesLeft;
+  /** Subdirectories of files that have not been compared with the rows since the start. */
+  get subdirectoriesLeft(): number {
+    return this.#parts.inventory.subdirectoriesLeft;
   }
 
   /**
-   * Compares the next shelf with the rows. Sets aside the files without a row, and counts the others as
+   * Compares the next subdirectory with the rows. Sets aside the files without a row, and counts the others as
    * {@link lostChunks}.
    *
    * @returns whether it has set files aside
    * @throws QuorumError `unavailable`: the disk failed
    */
-  async compareShelf(signal: CancelSignal): Promise<boolean> {
+  async compareSubdirectory(signal: CancelSignal): Promise<boolean> {
     const found = await this.#parts.inventory.compareNext(() => pause(this.#options.clock, deletionMsMax, signal));
     if (signal.aborted) return false;
     if (found.lost.length > 0) this.#parts.damage.addLost(found.lost);
@@ -227,7 +227,7 @@ export class ChunkStore {
     return this.#parts.damage.lostChunks;
   }
 
-  /** Called when {@link compareShelf} has found that files are missing. At most one listener. */
+  /** Called when {@link compareSubdirectory} has found that files are missing. At most one listener. */
   onLost(listener: (count: number) => void): void {
     this.#parts.damage.onLost = listener;
   }

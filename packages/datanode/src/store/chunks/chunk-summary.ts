@@ -5,7 +5,7 @@
  *
  *     0                → u32 CRC, u32 the run that counted, the XOR of all digests, f64 for each of the totals; up to
  *                        0.9.0 without the last
- *     1                → the shelf that was compared last (`inventory.ts`)
+ *     1                → the subdirectory that was compared last (`inventory.ts`)
  *     2, group, slice  → u32 CRC, the digests of 32 sub-ranges, i32 the number of their entries (`kept-digests.ts`)
  *     3                → see `owner-round.ts`
  *     4, bucket        → u32 CRC, f64 for each of its counters (`bucket-chunks.ts`)
@@ -62,7 +62,7 @@ export function noTotals(): ChunkTotals {
 }
 
 const totalsKey = Buffer.of(0);
-export const lastShelfKey = Buffer.of(1);
+export const lastSubdirectoryKey = Buffer.of(1);
 const slicePrefix = Buffer.of(2);
 const sliceKeyBytes = 6;
 const checksumBytes = 4;

@@ -18,7 +18,7 @@ import {
   placeKey,
   retiredKey,
 } from "./chunk-rows.js";
-import { type ChunkTotals, lastShelfKey, noTotals } from "./chunk-summary.js";
+import { type ChunkTotals, lastSubdirectoryKey, noTotals } from "./chunk-summary.js";
 import type { KeptDigests, ToggledEntry } from "./kept-digests.js";
 import { type KeyRange, pageOf, prefixRange, type RowEntry } from "./row-range.js";
 
@@ -300,8 +300,8 @@ export class IndexChange {
     if (!this.#get(this.#tables.retired, retiredKey(row.retiredAtMs, key))) this.addRetiredEntry(key, row.retiredAtMs);
   }
 
-  setLastShelf(shelf: string): void {
-    this.#put(this.#tables.summary, lastShelfKey, Buffer.from(shelf, "latin1"));
+  setLastSubdirectory(subdirectory: string): void {
+    this.#put(this.#tables.summary, lastSubdirectoryKey, Buffer.from(subdirectory, "latin1"));
   }
 
   taskRow(key: Buffer): Buffer | undefined {

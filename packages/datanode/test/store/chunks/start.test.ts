@@ -11,7 +11,7 @@ let node: TestStore;
 
 afterEach(() => node?.store.close());
 
-/** Eight chunks in shelves of their own: five kept, two retired, and one leased. */
+/** Eight chunks in subdirectories of their own: five kept, two retired, and one leased. */
 async function fill(): Promise<void> {
   node = await TestStore.open();
   for (let index = 0; index < 7; index += 1) await node.put(keyOf(1, index), bytesOf(index, 100 + index));
@@ -20,7 +20,7 @@ async function fill(): Promise<void> {
   await node.store.keep(owner, version(2), [range(1, 0, 5)]);
 }
 
-/** A start that compares only the two newest shelves. @returns whether it listed all files */
+/** A start that compares only the two newest subdirectories. @returns whether it listed all files */
 async function restart(options = {}): Promise<boolean> {
   const { files, clock, disk, store } = node;
   await store.close();
@@ -36,10 +36,10 @@ function summary() {
   return { usage: node.store.usage(), digests: groups.map((group) => [group, digests.countOf(group), hex(group)]) };
 }
 
-async function compareShelves(count = Infinity): Promise<void> {
-  for (let done = 0; done < count && node.store.shelvesLeft > 0; done += 1) {
+async function compareSubdirectories(count = Infinity): Promise<void> {
+  for (let done = 0; done < count && node.store.subdirectoriesLeft > 0; done += 1) {
     let isDone = false;
-    void node.store.compareShelf(never).then(() => (isDone = true));
+    void node.store.compareSubdirectory(never).then(() => (isDone = true));
     while (!isDone) await node.clock.advance(1000);
   }
 }
@@ -95,7 +95,7 @@ describe("a start", () => {
     expect(await restart()).toBe(true);
   });
 
-  test.each([0, 3, 7])("finds that shelf %i is missing, and does so again until it is repaired", async (at) => {
+  test.each([0, 3, 7])("finds that subdirectory %i is missing, and does so again until it is repaired", async (at) => {
     await fill();
     const place = node.files.places[at];
     await node.files.remove([place]);
@@ -105,7 +105,7 @@ describe("a start", () => {
     expect([await restart(), node.store.lostChunks]).toEqual([true, 1]);
   });
 
-  test("finds that the newest shelf is older than the records", async () => {
+  test("finds that the newest subdirectory is older than the records", async () => {
     await fill();
     const names = await node.files.shelves.names();
     await node.files.remove(node.files.places.slice(-1));
@@ -141,7 +141,7 @@ describe("a start", () => {
     const table = node.disk.table("chunk-places");
     await node.disk.commit(node.files.places.map((place) => ({ table, key: placeKey(place), value: undefined })));
     await restart();
-    await compareShelves();
+    await compareSubdirectories();
     expect(node.store.quarantine.isEmpty).toBe(true);
   });
 });
@@ -169,8 +169,8 @@ describe("the check of all files", () => {
   });
 });
 
-describe("the older shelves", () => {
-  /** Replaces the file of a shelf by one without a row. */
+describe("the older subdirectories", () => {
+  /** Replaces the file of a subdirectory by one without a row. */
   async function swapFile(at: number): Promise<void> {
     const place = node.files.places[at];
     await node.files.remove([place]);
@@ -180,8 +180,8 @@ describe("the older shelves", () => {
   test("are compared while the node serves", async () => {
     await fill();
     await swapFile(0);
-    expect([await restart(), node.store.shelvesLeft, node.store.lostChunks]).toEqual([false, 6, 0]);
-    await compareShelves();
+    expect([await restart(), node.store.subdirectoriesLeft, node.store.lostChunks]).toEqual([false, 6, 0]);
+    await compareSubdirectories();
     expect([node.store.has(keyOf(1, 0)), node.store.lostChunks]).toEqual([false, 1]);
     expect(node.store.quarantine.usage.files).toBe(1);
     expect(await restart()).toBe(true);
@@ -191,8 +191,8 @@ describe("the older shelves", () => {
     await fill();
     await swapFile(0);
     for (let starts = 0; starts < 3; starts += 1) {
-      expect([await restart(), node.store.shelvesLeft]).toEqual([false, 6]);
-      await compareShelves(2);
+      expect([await restart(), node.store.subdirectoriesLeft]).toEqual([false, 6]);
+      await compareSubdirectories(2);
     }
     expect(node.store.lostChunks).toBe(1);
   });
@@ -203,7 +203,7 @@ describe("the older shelves", () => {
     node.files.replace(place, Buffer.of(1));
     await restart();
     node.clock.after(2000, () => void node.files.remove([place]));
-    await compareShelves(1);
+    await compareSubdirectories(1);
     expect(node.store.quarantine.isEmpty).toBe(true);
   });
 });

@@ -1,22 +1,22 @@
 /**
  * Compares the files on the disk with the rows of the index (PROTOCOL.md, "Setting aside").
  *
- * Files go into the newest shelf. So a missing, foreign or restored `chunks/` or `records/` shows in the newest shelves,
- * or as a missing shelf, and a start looks only there. If it finds more than a crash explains, it compares everything.
- * Otherwise the other shelves follow one by one while the node serves.
+ * Files go into the newest subdirectory. So a missing, foreign or restored `chunks/` or `records/` shows in the newest
+ * subdirectories, or as a missing subdirectory, and a start looks only there. If it finds more than a crash explains,
+ * it compares everything. Otherwise the other subdirectories follow one by one while the node serves.
  */
 import { Buffer } from "node:buffer";
 import type { ContentFiles, ContentShelves } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
 import { originOf, type StoreMoment } from "../chunk-name.js";
 import { placeKey } from "../chunk-rows.js";
-import { lastShelfKey } from "../chunk-summary.js";
+import { lastSubdirectoryKey } from "../chunk-summary.js";
 import type { ChunkReader } from "../chunk-reader.js";
 import { type KeyRange, prefixRange, wholeTable } from "../row-range.js";
 import { difference, HashList, PlaceSet } from "./place-set.js";
 import { allFiles, placeOfQuarantineKey, quarantineKey } from "./quarantine-row.js";
 
-/** A start compares shelves until it has seen this many files: about 20 ms. */
+/** A start compares subdirectories until it has seen this many files: about 20 ms. */
 const newestFilesMinDefault = 4096;
 
 /** Files that no row of a chunk points to. */
@@ -35,7 +35,7 @@ export interface InventoryOptions {
   readonly newestFilesMin?: number | undefined;
 }
 
-interface ShelfDifference {
+interface SubdirectoryDifference {
   readonly files: number;
   /** Files that neither the index nor the quarantine lists. */
   readonly stray: readonly string[];
@@ -45,15 +45,15 @@ interface ShelfDifference {
 
 export class Inventory {
   readonly #options: InventoryOptions;
-  /** The shelves that this run has yet to compare; the last one is next. */
-  #shelvesLeft: string[] = [];
+  /** The subdirectories that this run has yet to compare; the last one is next. */
+  #subdirectoriesLeft: string[] = [];
 
   constructor(options: InventoryOptions) {
     this.#options = options;
   }
 
-  get shelvesLeft(): number {
-    return this.#shelvesLeft.length;
+  get subdirectoriesLeft(): number {
+    return this.#subdirectoriesLeft.length;
   }
 
   /** Also gives the index its totals and digests. Nothing may be written meanwhile. */
@@ -65,7 +65,7 @@ export class Inventory {
       set.add(places);
       return { unindexed: { set, list: () => places }, lost: new PlaceSet() };
     }
-    this.#shelvesLeft = [];
+    this.#subdirectoriesLeft = [];
     const [indexed, listed] = [new HashList(), new HashList()];
     const list = async () => {
       for await (const place of files.list()) listed.add(place);
@@ -79,38 +79,39 @@ export class Inventory {
   }
 
   /**
-   * Compares one of the shelves that the start has left out.
+   * Compares one of the subdirectories that the start has left out.
    *
    * @param settle waits until the deletions that are in progress have ended, since they look like differences
    */
-  async compareNext(settle: () => Promise<void>): Promise<Omit<ShelfDifference, "files">> {
-    const { shelves } = this.#options.files;
-    const shelf = this.#shelvesLeft.at(-1);
-    if (!shelves || shelf === undefined) return { stray: [], lost: [] };
-    const first = await this.#compare(shelves, shelf);
+  async compareNext(settle: () => Promise<void>): Promise<Omit<SubdirectoryDifference, "files">> {
+    const subdirectories = this.#options.files.shelves;
+    const subdirectory = this.#subdirectoriesLeft.at(-1);
+    if (!subdirectories || subdirectory === undefined) return { stray: [], lost: [] };
+    const first = await this.#compare(subdirectories, subdirectory);
     if (first.stray.length + first.lost.length === 0) return first;
     await settle();
-    const second = await this.#compare(shelves, shelf);
+    const second = await this.#compare(subdirectories, subdirectory);
     const before = new Set([...first.stray, ...first.lost]);
     const stray: string[] = [];
     for (const place of second.stray) if (before.has(place) && !(await this.#isIndexed(place))) stray.push(place);
     return { stray, lost: second.lost.filter((place) => before.has(place)) };
   }
 
-  /** Call it when the result of {@link compareNext} has been recorded. The next run then begins with the next shelf. */
+  /** Call it when the result of {@link compareNext} has been recorded. The next run then goes on from there. */
   async advance(): Promise<void> {
-    const shelf = this.#shelvesLeft.pop();
-    if (shelf !== undefined) await this.#options.index.change((change) => change.setLastShelf(shelf));
+    const subdirectory = this.#subdirectoriesLeft.pop();
+    if (subdirectory !== undefined)
+      await this.#options.index.change((change) => change.setLastSubdirectory(subdirectory));
   }
 
   /** @returns the files without a row, also those in quarantine; undefined if everything has to be compared */
-  async #compareNewest(shelves: ContentShelves): Promise<readonly string[] | undefined> {
+  async #compareNewest(subdirectories: ContentShelves): Promise<readonly string[] | undefined> {
     const { index, files, opened, newestFilesMin = newestFilesMinDefault } = this.#options;
-    const names = [...(await shelves.names())];
+    const names = [...(await subdirectories.names())];
     for (const gap of gapsBetween(names)) for (const _ of this.#lostIn(gap, new Set())) return undefined;
     const unindexed: string[] = [];
-    for (let seen = 0, shelf; seen < newestFilesMin && (shelf = names.pop()) !== undefined;) {
-      const { files: count, stray, lost } = await this.#compare(shelves, shelf);
+    for (let seen = 0, subdirectory; seen < newestFilesMin && (subdirectory = names.pop()) !== undefined;) {
+      const { files: count, stray, lost } = await this.#compare(subdirectories, subdirectory);
       if (lost.length > 0 || stray.some((place) => originOf(place, opened) !== "earlier")) return undefined;
       for (const place of stray) if (!(await this.#isIndexed(place))) unindexed.push(place);
       seen += count;
@@ -119,18 +120,18 @@ export class Inventory {
       const place = placeOfQuarantineKey(key);
       if ((await files.size(place)) !== undefined) unindexed.push(place);
     }
-    const last = Buffer.from(index.tables.summary.get(lastShelfKey) ?? []).toString("latin1");
-    this.#shelvesLeft = [...names.filter((name) => name >= last), ...names.filter((name) => name < last)];
+    const last = Buffer.from(index.tables.summary.get(lastSubdirectoryKey) ?? []).toString("latin1");
+    this.#subdirectoriesLeft = [...names.filter((name) => name >= last), ...names.filter((name) => name < last)];
     return unindexed;
   }
 
   /** Reads only the directory and the adjacent rows of its places, so that a hard disk hardly has to seek. */
-  async #compare(shelves: ContentShelves, shelf: string): Promise<ShelfDifference> {
+  async #compare(subdirectories: ContentShelves, subdirectory: string): Promise<SubdirectoryDifference> {
     const { quarantine, places } = this.#options.index.tables;
-    const unmatched = new Set(await shelves.list(shelf));
+    const unmatched = new Set(await subdirectories.list(subdirectory));
     const files = unmatched.size;
-    if (places.prefetcher) await places.prefetcher.range(rangeOf(shelf), files + 1);
-    const lost = [...this.#lostIn(rangeOf(shelf), unmatched)];
+    if (places.prefetcher) await places.prefetcher.range(rangeOf(subdirectory), files + 1);
+    const lost = [...this.#lostIn(rangeOf(subdirectory), unmatched)];
     return { files, lost, stray: [...unmatched].filter((place) => !quarantine.get(quarantineKey(place))) };
   }
 
@@ -155,16 +156,16 @@ export class Inventory {
   }
 }
 
-function rangeOf(shelf: string): KeyRange {
-  return prefixRange(placeKey(`${shelf}/`));
+function rangeOf(subdirectory: string): KeyRange {
+  return prefixRange(placeKey(`${subdirectory}/`));
 }
 
-/** The places that are in none of these shelves. */
-function* gapsBetween(shelves: readonly string[]): Generator<KeyRange> {
+/** The places that are in none of these subdirectories. */
+function* gapsBetween(subdirectories: readonly string[]): Generator<KeyRange> {
   let { start } = wholeTable;
-  for (const [at, shelf] of shelves.entries()) {
-    const range = rangeOf(shelf);
-    if (Number(shelf) !== Number(shelves[at - 1]) + 1) yield { start, end: range.start };
+  for (const [at, subdirectory] of subdirectories.entries()) {
+    const range = rangeOf(subdirectory);
+    if (Number(subdirectory) !== Number(subdirectories[at - 1]) + 1) yield { start, end: range.start };
     start = range.end ?? start;
   }
   yield { start };
