@@ -39,7 +39,7 @@ import { Feed } from "./serve/feed/feed.js";
 import { noteLostJournal } from "./rebuild/lost-journal.js";
 import { Serving } from "./serve/serve.js";
 import { ChunkStore } from "./store/chunks/chunk-store.js";
-import { OwedFiles } from "./store/chunks/debts/owed-files.js";
+import { OwedFiles } from "./store/chunks/tasks/owed-files.js";
 import { stopOnDiskFailure } from "./store/disk-failure.js";
 import { DiskWatch } from "./store/disk-watch.js";
 import { ChangeLog } from "./store/feed/change-log.js";

@@ -5,7 +5,7 @@ import type { Cluster } from "../cluster/cluster.js";
 import type { Jobs } from "../jobs/jobs.js";
 import type { FileOwner } from "../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
-import type { OwedFiles } from "../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../store/chunks/tasks/owed-files.js";
 import type { Voting } from "../vote/vote.js";
 import { CurrentFiles } from "./files/current-file.js";
 import { VersionHistory } from "./files/history.js";

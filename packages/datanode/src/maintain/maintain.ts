@@ -7,7 +7,7 @@ import type { Content } from "../content/content.js";
 import type { Jobs } from "../jobs/jobs.js";
 import type { Observability } from "../observe/observe.js";
 import type { ChunkStore } from "../store/chunks/chunk-store.js";
-import type { OwedFiles } from "../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../store/chunks/tasks/owed-files.js";
 import type { Conflicts } from "../store/records/conflicts.js";
 import { RecordRepair } from "../damage/record-repair.js";
 import type { Voting } from "../vote/vote.js";

@@ -22,7 +22,7 @@ import {
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { ClusterView } from "../../cluster/cluster-view.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
-import type { Confirmation } from "../../store/chunks/debts/owed-files.js";
+import type { Confirmation } from "../../store/chunks/tasks/owed-files.js";
 import { shardLocationsOf } from "../pieces/chunk-targets.js";
 import type { KeepNotice, PiecePeers } from "../pieces/piece-peers.js";
 

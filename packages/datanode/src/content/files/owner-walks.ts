@@ -19,7 +19,7 @@ import type { Jobs } from "../../jobs/jobs.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChosenVersion, KeepOptions } from "../../store/chunks/chunk.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { FileRequest } from "../../vote/coordinator/operations.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";

@@ -25,7 +25,7 @@ import type { Peer, Peers } from "../../cluster/peers.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChosenVersion, ChunkContent, LocalPiece, StoredFragment } from "../../store/chunks/chunk.js";
-import type { Confirmation, OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { Confirmation, OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import { type BuiltPiece, pushChunk } from "./chunk-push.js";
 import { mayHaveShards } from "./chunk-targets.js";
 import { ProgressWatch } from "./progress-watch.js";

@@ -26,7 +26,7 @@ import type { Jobs } from "../../jobs/jobs.js";
 import { type ChunkKey, chunkKeyBytes } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import { chunkKeyFromWire } from "../../store/chunks/chunk-wire.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import { digestBytes, groupOf } from "../../store/chunks/kept-digests.js";
 import { votingCaller } from "../../vote/replica/caller.js";
 import type { ReplicaContext } from "../../vote/replica/replica-context.js";

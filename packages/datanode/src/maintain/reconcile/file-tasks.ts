@@ -11,8 +11,8 @@ import type { Jobs } from "../../jobs/jobs.js";
 import type { Worker } from "../../jobs/worker.js";
 import type { FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
-import { isRecent } from "../../store/chunks/debts/debt-row.js";
-import type { FileTask, FileTaskKind, FileTaskReason, OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import { isRecent } from "../../store/chunks/tasks/task-row.js";
+import type { FileTask, FileTaskKind, FileTaskReason, OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import { byFile } from "./grouping.js";
 
 /**

@@ -9,7 +9,7 @@ import type { Jobs } from "../../jobs/jobs.js";
 import { logFieldsOf } from "../../store/chunks/chunk-damage.js";
 import type { ChunkKey, FileOwner } from "../../store/chunks/chunk-key.js";
 import type { ChunkContent } from "../../store/chunks/chunk.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import { lacksRoomText } from "../../store/chunks/disk-space.js";
 import { ChunkSet } from "../../store/chunks/retention/chunk-set.js";
 import type { DataIntegrity } from "../scrub/data-integrity.js";

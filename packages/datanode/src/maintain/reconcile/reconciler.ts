@@ -27,7 +27,7 @@ import {
   hasCause,
   waitingLanes,
   workLanes,
-} from "../../store/chunks/debts/owed-chunks.js";
+} from "../../store/chunks/tasks/owed-chunks.js";
 import type { Conflicts } from "../../store/records/conflicts.js";
 import { lostRetryMs } from "./file-tasks.js";
 import { byFile } from "./grouping.js";

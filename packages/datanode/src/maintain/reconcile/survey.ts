@@ -25,7 +25,7 @@ import { type PiecePeers, type ReportedPiece, reportOf } from "../../content/pie
 import { matchesContent } from "../../content/pieces/piece-search.js";
 import type { ChunkStore } from "../../store/chunks/chunk-store.js";
 import type { ChunkContent, LocalPiece } from "../../store/chunks/chunk.js";
-import type { ChunkTask } from "../../store/chunks/debts/owed-chunks.js";
+import type { ChunkTask } from "../../store/chunks/tasks/owed-chunks.js";
 
 export interface SurveyOptions {
   readonly self: LocalNode;

@@ -63,7 +63,7 @@ import {
   uploadsFromWire,
 } from "../../store/chunks/chunk-wire.js";
 import type { ChunkContent, ChunkWrite, StoredFragment } from "../../store/chunks/chunk.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import { queueFullRefusal } from "../../store/chunks/queue-full-refusal.js";
 import { checkRanges } from "../../store/chunks/retention/chunk-set.js";
 import type { Withdraw } from "../../store/chunks/retention/receipt-issuer.js";

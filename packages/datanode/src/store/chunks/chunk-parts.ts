@@ -15,7 +15,7 @@ import { CachePolicy } from "./cache-policy.js";
 import { ChunkDamage } from "./chunk-damage.js";
 import { ChunkIndex } from "./chunk-index.js";
 import type { SummaryRuns } from "./chunk-summary.js";
-import { OwedChunks, type OwedChunksOptions } from "./debts/owed-chunks.js";
+import { OwedChunks, type OwedChunksOptions } from "./tasks/owed-chunks.js";
 import { LocalPieces } from "./local-pieces.js";
 import { ChunkWriter } from "./chunk-writer.js";
 import { ChunkKeeper } from "./retention/chunk-keeper.js";

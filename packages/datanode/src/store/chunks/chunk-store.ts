@@ -30,7 +30,7 @@ import type {
 import { ChunkOwners } from "./chunk-owners.js";
 import { type ChunkParts, type ChunkStoreOptions, createChunkParts } from "./chunk-parts.js";
 import { chunkSpaceOf } from "./chunk-space.js";
-import type { OwedChunks } from "./debts/owed-chunks.js";
+import type { OwedChunks } from "./tasks/owed-chunks.js";
 import type { KeptDigests } from "./kept-digests.js";
 import type { LocalPieces } from "./local-pieces.js";
 import {

@@ -32,7 +32,7 @@ import {
   zeroBallot,
 } from "@quorumfs/core";
 import type { Epochs } from "../../cluster/epochs.js";
-import type { OwedFiles } from "../../store/chunks/debts/owed-files.js";
+import type { OwedFiles } from "../../store/chunks/tasks/owed-files.js";
 import type { ChangeLog } from "../../store/feed/change-log.js";
 import { type Conflicts, overrules } from "../../store/records/conflicts.js";
 import { nameOf } from "../../store/records/file-name.js";

@@ -28,7 +28,7 @@ import {
 import { serveLane, type ServedLane } from "@quorumfs/rpc";
 import type { OperationLog } from "../../observe/tracing/operation-log.js";
 import type { LaneMeter } from "../../observe/lane-meter.js";
-import type { OwedChunks } from "../../store/chunks/debts/owed-chunks.js";
+import type { OwedChunks } from "../../store/chunks/tasks/owed-chunks.js";
 import { callerOf, votingCaller } from "./caller.js";
 import { dispatchVote, refuseVote } from "./exchange.js";
 import type { LocalReplica } from "./local-replica.js";

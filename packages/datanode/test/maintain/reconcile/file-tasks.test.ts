@@ -3,7 +3,7 @@ import { QuorumError, silentLog, zeroBallot } from "@quorumfs/core";
 import { Jobs } from "../../../src/jobs/jobs.js";
 import { FileTasks } from "../../../src/maintain/reconcile/file-tasks.js";
 import { applyNotices } from "../../../src/content/pieces/piece-peers.js";
-import { OwedFiles } from "../../../src/store/chunks/debts/owed-files.js";
+import { OwedFiles } from "../../../src/store/chunks/tasks/owed-files.js";
 import { owner, range, TestStore } from "../../store/chunks/fixture.js";
 
 let node: TestStore;

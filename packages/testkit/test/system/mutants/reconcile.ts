@@ -2,7 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const comparison = "datanode/src/maintain/reconcile/chunk-comparison.ts";
-const owedFiles = "datanode/src/store/chunks/debts/owed-files.ts";
+const owedFiles = "datanode/src/store/chunks/tasks/owed-files.ts";
 
 export const mutants: readonly Mutant[] = [
   {

@@ -40,7 +40,7 @@ import {
   uploadPartOf,
 } from "../chunk-key.js";
 import { openChunkRow } from "../chunk-rows.js";
-import type { OwedChunks } from "../debts/owed-chunks.js";
+import type { OwedChunks } from "../tasks/owed-chunks.js";
 import type { IndexChange } from "../index-change.js";
 import type { ChunkQuarantine } from "../quarantine/chunk-quarantine.js";
 import { type KeyRange, prefixRange, rangeAfter, type RowEntry } from "../row-range.js";

@@ -14,7 +14,7 @@ import { type ChunkKey, chunkKeyBytes, chunkKeyOf, indexedPartOf, ownerKeyBytes,
 import type { ChunkContent } from "../chunk.js";
 import type { IndexChange } from "../index-change.js";
 import { pageOf, prefixRange, type RowEntry } from "../row-range.js";
-import { isValidOwner } from "./debt-row.js";
+import { isValidOwner } from "./task-row.js";
 
 /** Their positions are stored. */
 const lanes = ["no-spare", "new", "stuck", "young", "lost", "one-spare", "more-spare", "protected"] as const;

@@ -26,7 +26,7 @@ import {
 import type { StoredRecord } from "../../records/record.js";
 import { type FileOwner, ownerKeyBytes, ownerKeyOf } from "../chunk-key.js";
 import { pagesOf, prefixRange } from "../row-range.js";
-import { encodeTaskRow, isValidOwner, sinceOf } from "./debt-row.js";
+import { encodeTaskRow, isValidOwner, sinceOf } from "./task-row.js";
 
 /**
  * - `check`: the local chunks may not be those that the file needs.
