@@ -29,7 +29,7 @@ import {
   versionsFeature,
 } from "./format.js";
 import { type Lock, withLock } from "./lock.js";
-import { Moments } from "./moment.js";
+import { TemporarySnapshots } from "./temporary-snapshots.js";
 import { rethrowUnlessCorrupt, Repository, type SnapshotSummary, summaryOf } from "./repository.js";
 import type { BackupRun } from "./run.js";
 import { ContentKey } from "./sealed-content.js";
@@ -119,19 +119,25 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
       areDisksEncrypted,
       judgement,
     });
-    const moments = new Moments({ run, cluster, clusterId: status.clusterId, lock, live: options.live });
-    await moments.deleteLeftovers();
+    const temporarySnapshots = new TemporarySnapshots({
+      run,
+      cluster,
+      clusterId: status.clusterId,
+      lock,
+      live: options.live,
+    });
+    await temporarySnapshots.deleteLeftovers();
     const buckets = new Array<SavedBucket>(infos.length);
     await inParallel(infos.entries(), { parallel: bucketsAtOnce, call }, async ([at, info]) => {
       const { name, settingsRevision } = info;
       const earlier = newest.get(name);
-      const isOfMoment = earlier?.clusterId === status.clusterId && !earlier.live && !earlier.gaps;
+      const isPointInTime = earlier?.clusterId === status.clusterId && !earlier.live && !earlier.gaps;
       try {
         const documents =
           settingsRevision === undefined ? undefined : (await cluster.buckets.settings(name, call)).settings;
-        const index = await moments.read(info, {
+        const index = await temporarySnapshots.read(info, {
           copy: (readAs) => copier.copyBucket(info, readAs),
-          reuse: async () => (isOfMoment ? copier.reuseBucket(info, earlier.pages) : undefined),
+          reuse: async () => (isPointInTime ? copier.reuseBucket(info, earlier.pages) : undefined),
         });
         buckets[at] = { name, settings: settingsOf(info), ...(documents && { documents }), ...index };
       } catch (thrown) {

@@ -186,7 +186,7 @@ test("more small files than large ones are read at once, unless --parallel says 
   expect(await peaksOf("--full --parallel 2")).toEqual({ small: 2, large: 2 });
 });
 
-test("a bucket with a long name has its moment too", async () => {
+test("a bucket with a long name gets a temporary snapshot too", async () => {
   const name = "a".repeat(53);
   await fs.buckets.create(name);
   expect(await backup(`create ${name}`)).toMatchObject({ code: 0, live: [] });

@@ -18,7 +18,7 @@ interface Temporary {
   readonly lock: string;
 }
 
-interface MomentsOptions {
+interface TemporarySnapshotsOptions {
   readonly run: BackupRun;
   readonly cluster: QuorumFs;
   readonly clusterId: string;
@@ -31,10 +31,10 @@ const deniedReason = "a snapshot needs s3:ListBucketVersions and s3:GetObjectVer
 /** After these, the cluster has surely taken no snapshot. */
 const refusals = ["permission_denied", "invalid_argument", "precondition_failed"];
 
-export class Moments {
-  readonly #options: MomentsOptions;
+export class TemporarySnapshots {
+  readonly #options: TemporarySnapshotsOptions;
 
-  constructor(options: MomentsOptions) {
+  constructor(options: TemporarySnapshotsOptions) {
     this.#options = options;
   }
 
@@ -57,7 +57,7 @@ export class Moments {
    * Without a snapshot, it reads the bucket itself, since that is better than no backup.
    *
    * @param copy gets the name under which the snapshot is read; undefined to read the bucket itself
-   * @param reuse returns the result for an earlier moment if the bucket is still the same
+   * @param reuse returns the result for an earlier snapshot if the bucket is still the same
    */
   async read<Result extends object>(
     info: BucketInfo,
