@@ -17,7 +17,7 @@ import { type DamagedStore, isInRange, joinedRanges, type LostRange, soleKeyOf, 
 import { ClusterView } from "../cluster/cluster-view.js";
 import { classifyRow, intactIn, type RowCondition } from "../damage/classify.js";
 import { doubtText, isAhead, parseState, stateKey } from "../damage/spare/spare-rows.js";
-import type { StoreMoment } from "../store/chunks/chunk-name.js";
+import type { StorePosition } from "../store/chunks/chunk-name.js";
 import { lostRangeOfRow, lostTable } from "../damage/lost-ranges.js";
 import { bucketBytes, bucketOfKey, pathOfKey, rawKey } from "../store/records/record-key.js";
 import type { StoredRecord } from "../store/records/record.js";
@@ -101,7 +101,7 @@ export class FoundRecords {
   }
 
   /** How far each current store has got. */
-  get moments(): readonly StoreMoment[] {
+  get positions(): readonly StorePosition[] {
     return this.#current.flatMap(({ storeId, tables: { commits } }) =>
       storeId === undefined ? [] : [{ storeId: Buffer.from(storeId, "hex"), commits }],
     );

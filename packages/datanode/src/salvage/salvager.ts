@@ -217,7 +217,7 @@ export class Salvager {
   /** The chunks of uploads whose record may be lost. Those of deleted files and unfinished uploads are left out. */
   async #strayUploads(): Promise<ReadonlyMap<string, readonly IdentifiedFile[]>> {
     const { records, chunks } = this.#options;
-    const stores = records.moments;
+    const stores = records.positions;
     const uploads = new Map<string, IdentifiedFile[]>();
     for await (const file of chunks.unread()) {
       this.#checkSignal();

@@ -18,16 +18,16 @@ export const keyHashDigits = 24;
 export const familyDigits = 16;
 
 /** A store at one moment of its history. */
-export interface StoreMoment {
+export interface StorePosition {
   readonly storeId: Uint8Array;
   readonly commits: number;
 }
 
-export function newFileName(chunkKey: Uint8Array, moment: StoreMoment, random: Random): string {
-  return fileNameIn(random.bytes(familyDigits / 2).toHex(), chunkKey, moment);
+export function newFileName(chunkKey: Uint8Array, position: StorePosition, random: Random): string {
+  return fileNameIn(random.bytes(familyDigits / 2).toHex(), chunkKey, position);
 }
 
-export function fileNameIn(family: string, chunkKey: Uint8Array, { storeId, commits }: StoreMoment): string {
+export function fileNameIn(family: string, chunkKey: Uint8Array, { storeId, commits }: StorePosition): string {
   return `${keyHashOf(chunkKey)}${tagOf(storeId)}${commits.toString(16).padStart(12, "0")}${family}`;
 }
 
@@ -44,8 +44,8 @@ export function keyHashIn(place: string): string {
   return namePattern.exec(place)?.[1] ?? "0".repeat(keyHashDigits);
 }
 
-/** Who wrote a file: this store up to the given moment, this store after it, or another one. */
-export function originOf(place: string, { storeId, commits }: StoreMoment): "earlier" | "later" | "foreign" {
+/** Who wrote a file: this store up to the given position, this store after it, or another one. */
+export function originOf(place: string, { storeId, commits }: StorePosition): "earlier" | "later" | "foreign" {
   const [, , tag, commitsThen] = namePattern.exec(place) ?? [];
   if (tag !== tagOf(storeId) || commitsThen === undefined) return "foreign";
   return Number.parseInt(commitsThen, 16) > commits ? "later" : "earlier";

@@ -21,7 +21,7 @@ import { ChunkWriter } from "./chunk-writer.js";
 import { ChunkKeeper } from "./retention/chunk-keeper.js";
 import { type ChunkKey, chunkKeyBytes } from "./chunk-key.js";
 import { DiskSpace } from "./disk-space.js";
-import { fileNameIn, newFileName, type StoreMoment } from "./chunk-name.js";
+import { fileNameIn, newFileName, type StorePosition } from "./chunk-name.js";
 import { ChunkQuarantine } from "./quarantine/chunk-quarantine.js";
 import { Inventory } from "./quarantine/inventory.js";
 import { receiptValidityMs } from "./retention/receipt.js";
@@ -36,7 +36,7 @@ export interface ChunkStoreOptions {
   readonly disk: Disk;
   readonly files: ContentFiles;
   /** The store on `disk`, as this process found it. */
-  readonly opened: StoreMoment;
+  readonly opened: StorePosition;
   readonly runs: SummaryRuns;
   /** See `inventory.ts`. */
   readonly newestFilesMin?: number;

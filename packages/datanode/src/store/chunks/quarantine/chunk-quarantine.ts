@@ -10,7 +10,7 @@ import { type ContentFiles, noop } from "@quorumfs/core";
 import type { ChunkContent } from "../chunk.js";
 import type { ChunkIndex } from "../chunk-index.js";
 import { type ChunkKey, chunkKeyOf } from "../chunk-key.js";
-import { keyHashOf, originOf, type StoreMoment } from "../chunk-name.js";
+import { keyHashOf, originOf, type StorePosition } from "../chunk-name.js";
 import { type ChunkRow, placeKey } from "../chunk-rows.js";
 import type { IndexChange } from "../index-change.js";
 import type { ChunkReader } from "../chunk-reader.js";
@@ -36,7 +36,7 @@ export interface ChunkQuarantineOptions {
   readonly files: ContentFiles;
   readonly reader: ChunkReader;
   /** The store as this process found it. */
-  readonly opened: StoreMoment;
+  readonly opened: StorePosition;
   readonly onFilesDeleted: () => void;
 }
 

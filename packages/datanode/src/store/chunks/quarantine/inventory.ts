@@ -8,7 +8,7 @@
 import { Buffer } from "node:buffer";
 import type { ContentFiles, ContentShelves } from "@quorumfs/core";
 import type { ChunkIndex } from "../chunk-index.js";
-import { originOf, type StoreMoment } from "../chunk-name.js";
+import { originOf, type StorePosition } from "../chunk-name.js";
 import { placeKey } from "../chunk-rows.js";
 import { lastSubdirectoryKey } from "../chunk-summary.js";
 import type { ChunkReader } from "../chunk-reader.js";
@@ -31,7 +31,7 @@ export interface InventoryOptions {
   readonly files: ContentFiles;
   readonly reader: ChunkReader;
   /** The store as this process found it. */
-  readonly opened: StoreMoment;
+  readonly opened: StorePosition;
   readonly newestFilesMin?: number | undefined;
 }
 
