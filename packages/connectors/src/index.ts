@@ -1,4 +1,4 @@
-export { s3Place } from "./backup/place.js";
+export { s3Backend } from "./backup/backend.js";
 export { forgetKey, keepKey, keyStatus } from "./keys/key-status.js";
 export { type KeyVersionUse, rewrapObjects } from "./keys/rewrap.js";
 export { ReplicationFile } from "./replicate/adapters/replication-file.js";

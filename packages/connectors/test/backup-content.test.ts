@@ -4,7 +4,7 @@ import { readContents } from "../src/backup/content.js";
 
 test("a pack stays intact for a sink that has failed, and may still read it", async () => {
   const run = {
-    place: { read: async () => Buffer.alloc(8192, 7) },
+    backend: { read: async () => Buffer.alloc(8192, 7) },
     parallel: 2,
     call: { signal: new AbortController().signal },
     progress: { files: 0, bytes: 0 },

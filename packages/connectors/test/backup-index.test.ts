@@ -12,8 +12,8 @@ test("an unchanged page is not compressed again, and a changed or damaged one is
     ["quorumfs-backup.json", Buffer.from('{"version":1}')],
     [pageName(id), page],
   ]);
-  const place = { read: async (name) => objects.get(name), write: async (name, bytes) => objects.set(name, bytes) };
-  const repository = await Repository.open(place);
+  const backend = { read: async (name) => objects.get(name), write: async (name, bytes) => objects.set(name, bytes) };
+  const repository = await Repository.open(backend);
   expect(await repository.writePage(await repository.readPage({ id }))).toMatchObject({ id, files: 1 });
   expect(objects.size).toBe(2);
 
@@ -21,7 +21,7 @@ test("an unchanged page is not compressed again, and a changed or damaged one is
   expect(await repository.readPage(await repository.writePage(changed))).toEqual(changed);
 
   objects.set(pageName(id), page.subarray(1));
-  const next = await Repository.open(place);
+  const next = await Repository.open(backend);
   await expect(next.readPage({ id })).rejects.toMatchObject({ code: "corrupt" });
   expect(await next.readPage(await next.writePage(entries))).toEqual(entries);
 });

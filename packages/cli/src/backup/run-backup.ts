@@ -4,9 +4,9 @@ import {
   type BackupRun,
   createSnapshot,
   type Damage,
-  directoryPlace,
+  directoryBackend,
   extractFile,
-  inKnownPlace,
+  inKnownBackend,
   listSnapshots,
   pruneSnapshots,
   restoreSnapshot,
@@ -63,8 +63,8 @@ export async function create(
   const { "allow-unmounted": allowsUnmounted, "new-place": isNew } = values;
   const result = await withRun(context, values, (run) => {
     const save = async () => createSnapshot(run, await context.cluster({ failFast: false }), options);
-    if (run.place.s3Prefix !== undefined) return save();
-    return inKnownPlace(run, { environment: context.environment, allowsUnmounted, isNew }, save);
+    if (run.backend.s3Prefix !== undefined) return save();
+    return inKnownBackend(run, { environment: context.environment, allowsUnmounted, isNew }, save);
   });
   const { id, files, bytes, copied, addedBytes, unreadable } = result;
   await context.printer.one(
@@ -78,7 +78,9 @@ export async function create(
 export async function list(context: Context, values: Arguments): Promise<void> {
   const { printer } = context;
   const errors: QuorumError[] = [];
-  const snapshots = await withRun(context, values, ({ place }) => listSnapshots(place, (error) => errors.push(error)));
+  const snapshots = await withRun(context, values, ({ backend }) =>
+    listSnapshots(backend, (error) => errors.push(error)),
+  );
   // The table is laid out as a whole, so that its columns align. Each row that is printed then takes its next line.
   const [header = "", ...lines] = tableText(
     ["ID", "STARTED", "CLUSTER", "BUCKETS", "FILES", "SIZE", "SECRETS"],
@@ -220,9 +222,9 @@ async function withRun<Result>(
       "PLACE must be a directory, or s3://BUCKET[/PREFIX]; --s3-endpoint and --s3-region need the latter",
     );
   }
-  const place = isS3
-    ? (await import("./s3-place.js")).s3PlaceAt(url, { environment, endpoint, region, ...call, clock, random })
-    : directoryPlace(url);
+  const backend = isS3
+    ? (await import("./s3-backend.js")).s3BackendAt(url, { environment, endpoint, region, ...call, clock, random })
+    : directoryBackend(url);
   const progress: BackupRun["progress"] = { files: 0, bytes: 0, skippedBytes: 0 };
   const meter = new TransferMeter(clock);
   // The connector reports only running totals, so the whole run is metered as one file of unknown size.
@@ -236,7 +238,7 @@ async function withRun<Result>(
   });
   try {
     return await act({
-      place,
+      backend,
       clock,
       random,
       reporter: reporterOf(printer),
@@ -247,7 +249,7 @@ async function withRun<Result>(
     });
   } finally {
     endDisplay();
-    place.close?.();
+    backend.close?.();
   }
 }
 

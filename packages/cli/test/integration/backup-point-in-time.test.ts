@@ -1,7 +1,7 @@
 /** `backup create` reads each bucket from a snapshot. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
-import { createSnapshot, directoryPlace, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors/backup";
+import { createSnapshot, directoryBackend, restoreSnapshot, verifySnapshots } from "@quorumfs/connectors/backup";
 import { CopyJudgement, dayMs, noop, QuorumError } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
@@ -124,7 +124,7 @@ test("the next run deletes a snapshot that was left behind, but none that is in 
 });
 
 test("a run does not wait for the locks that stay in a place where it may not delete", async () => {
-  const directory = directoryPlace(bench.path("add-only"));
+  const directory = directoryBackend(bench.path("add-only"));
   const place = { ...directory, remove: () => Promise.reject(new Error("denied")) };
   const call = { signal: new AbortController().signal, timeoutMs: 60_000 };
   const note = (text: string) => expect(text).not.toContain("waiting");
@@ -197,7 +197,7 @@ test("a restore point that is pruned while it is read does not count as damaged"
   async function prunedMeanwhile(read) {
     await fs.put("fleeting/a", "soon gone");
     const { id } = await backup("create fleeting");
-    const directory = directoryPlace(bench.path("backup"));
+    const directory = directoryBackend(bench.path("backup"));
     let pruned;
     const place = {
       ...directory,

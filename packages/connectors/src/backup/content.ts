@@ -44,7 +44,7 @@ export async function readContents(
 ): Promise<void> {
   const load = async (id: string): Promise<Buffer | undefined> => {
     run.call.signal.throwIfAborted();
-    const bytes = recent?.get(id) ?? (await run.place.read(packName(id)));
+    const bytes = recent?.get(id) ?? (await run.backend.read(packName(id)));
     if (bytes) recent?.set(id, bytes);
     await onPack?.(id, bytes);
     return bytes;

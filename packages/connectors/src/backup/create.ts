@@ -95,7 +95,7 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
   }
   const access = secrets && (await saveKeys(run, cluster, { secrets, judgement }).catch(addPermissionAdvice));
   const applied = await saveAppliedFiles(run, cluster, { buckets: names, secrets });
-  const repository = await Repository.openOrCreate(run.place);
+  const repository = await Repository.openOrCreate(run.backend);
   return withLock(run, "create", async (lock) => {
     await refuseOwnBucket(run, cluster, { names, lock });
     const [parent] = await repository.snapshots();
@@ -189,14 +189,14 @@ export async function createSnapshot(run: BackupRun, cluster: QuorumFs, options:
  * contain all earlier ones.
  */
 async function refuseOwnBucket(
-  { place, call }: BackupRun,
+  { backend, call }: BackupRun,
   cluster: QuorumFs,
   { names, lock }: { readonly names: readonly string[]; readonly lock: Lock },
 ): Promise<void> {
-  const bucket = names.find((name) => place.s3Prefix?.startsWith(`${name}/`));
+  const bucket = names.find((name) => backend.s3Prefix?.startsWith(`${name}/`));
   // Another store may have a bucket of the same name. It is this cluster only if our lock file shows up in it.
-  if (bucket === undefined || !(await unlessMissing(cluster.stat(`${place.s3Prefix}${lock.name}`, call)))) return;
-  throw invalidArgument(`${place.url} is in bucket ${bucket} of this same cluster; name the other buckets`);
+  if (bucket === undefined || !(await unlessMissing(cluster.stat(`${backend.s3Prefix}${lock.name}`, call)))) return;
+  throw invalidArgument(`${backend.url} is in bucket ${bucket} of this same cluster; name the other buckets`);
 }
 
 function settingsOf(info: BucketInfo): BucketSettings {

@@ -23,7 +23,7 @@ export async function extractFile(
 ): Promise<{ snapshot: string; name: string; size: number }> {
   const { bucket, path, write } = options;
   const name = `${bucket}/${path}`;
-  const repository = await Repository.open(run.place);
+  const repository = await Repository.open(run.backend);
   const { id, snapshot } = await chooseSnapshot(repository, { id: options.snapshot, bucket });
   const saved = snapshot.buckets.find((one) => one.name === bucket);
   const page = saved?.pages.find(({ first, last }) => comparePaths(first, path) <= 0 && comparePaths(path, last) <= 0);

@@ -1,6 +1,6 @@
 /** An entry of its own, so that a backup does not load the other connectors. */
-export { directoryPlace } from "./adapters/directory-place.js";
-export { inKnownPlace } from "./adapters/known-place.js";
+export { directoryBackend } from "./adapters/directory-backend.js";
+export { inKnownBackend } from "./adapters/known-backend.js";
 export { createSnapshot } from "./create.js";
 export { extractFile } from "./extract.js";
 export { pruneSnapshots } from "./prune.js";

@@ -34,7 +34,7 @@ export async function withLock<Result>(
   command: Holder["command"],
   act: (lock: Lock) => Promise<Result>,
 ): Promise<Result> {
-  const { place, clock, random } = run;
+  const { backend, clock, random } = run;
   const name = `locks/${random.bytes(16).toHex()}.json`;
   let renewed = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
   let isBroken = false;
@@ -42,17 +42,17 @@ export async function withLock<Result>(
     // The wall clock can be set back, and the monotonic one stands still while the machine sleeps.
     const elapsedMs = Math.max(clock.wallMs() - renewed.wallMs, clock.nowMs() - renewed.nowMs);
     if (!isBroken && elapsedMs < lostAfterMs) return;
-    throw refused(`the lock on ${place.url} was not renewed in time; run the command again`);
+    throw refused(`the lock on ${backend.url} was not renewed in time; run the command again`);
   };
   const write = async (): Promise<void> => {
     const time = { wallMs: clock.wallMs(), nowMs: clock.nowMs() };
     const holder: Holder = { ...thisProcess(), command, renewedAtMs: time.wallMs };
-    await place.write(name, Buffer.from(JSON.stringify(holder)));
+    await backend.write(name, Buffer.from(JSON.stringify(holder)));
     check();
     renewed = time;
   };
   const renew = async (): Promise<void> => {
-    if (!(await place.read(name))?.length) isBroken = true;
+    if (!(await backend.read(name))?.length) isBroken = true;
     check();
     // The lock may have taken the last room. It then lasts as it is, until `prune` has made some.
     await write().catch((thrown: unknown) => {
@@ -76,7 +76,7 @@ export async function withLock<Result>(
   } finally {
     done.abort();
     await renewing;
-    await discard(place, name);
+    await discard(backend, name);
   }
 }
 
@@ -90,17 +90,17 @@ export async function requireNoConflictingLock(
   command: Holder["command"],
   ownLockName?: string,
 ): Promise<void> {
-  const { place } = run;
+  const { backend } = run;
   const rivals: { readonly name: string; readonly holder: Holder }[] = [];
-  for await (const name of namesIn(place, "locks/")) {
+  for await (const name of namesIn(backend, "locks/")) {
     if (name === ownLockName) continue;
-    const holder = tryParseJson<Holder>(await place.read(name));
-    if (!holder || hasEnded(holder)) await discard(place, name);
+    const holder = tryParseJson<Holder>(await backend.read(name));
+    if (!holder || hasEnded(holder)) await discard(backend, name);
     else if (command === "prune" || holder.command !== "create") rivals.push({ name, holder });
   }
   const refusal = ({ name, holder }: (typeof rivals)[number]) =>
     refused(
-      `backup ${holder.command} is using ${place.url} (process ${holder.pid} on ${holder.host}); try again later. ` +
+      `backup ${holder.command} is using ${backend.url} (process ${holder.pid} on ${holder.host}); try again later. ` +
         `If that process is gone, wait ${staleAfterMs / 60_000} minutes or delete ${name}`,
     );
   const fresh = rivals.find(({ holder }) => !looksStale(run, holder));
@@ -115,7 +115,7 @@ export async function requireNoConflictingLock(
 
 /** Whether the run that had this lock has ended. It may take minutes to find that out, but only once. */
 export async function isReleased(run: BackupRun, name: string): Promise<boolean> {
-  const holder = tryParseJson<Holder>(await run.place.read(name));
+  const holder = tryParseJson<Holder>(await run.backend.read(name));
   if (!holder || hasEnded(holder)) return true;
   if (!looksStale(run, holder)) return false;
   await watch(run, [name]);
@@ -135,9 +135,9 @@ async function watch({ clock, reporter, call }: BackupRun, names: readonly strin
 }
 
 /** Call it after {@link watch}. @returns whether the lock is gone */
-async function breakUnlessRenewed({ place }: BackupRun, name: string, holder: Holder): Promise<boolean> {
-  const later = tryParseJson<Holder>(await place.read(name));
+async function breakUnlessRenewed({ backend }: BackupRun, name: string, holder: Holder): Promise<boolean> {
+  const later = tryParseJson<Holder>(await backend.read(name));
   const isAbandoned = !later || later.renewedAtMs === holder.renewedAtMs;
-  if (isAbandoned) await discard(place, name);
+  if (isAbandoned) await discard(backend, name);
   return isAbandoned;
 }

@@ -127,7 +127,7 @@ export class PackWriter {
     const { length } = buffer;
     const pack = await digestOf(iteratedSource([buffer]), { size: length });
     if (this.#storedPacks.get(pack) !== length) {
-      await this.#run.place.write(packName(pack), buffer);
+      await this.#run.backend.write(packName(pack), buffer);
       if (this.#storedPacks.get(pack) !== length) this.addedBytes += length;
       this.#storedPacks.set(pack, length);
     }

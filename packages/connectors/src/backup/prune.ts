@@ -7,7 +7,7 @@ import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
 import { isFull, type Lock, requireNoConflictingLock, withLock } from "./lock.js";
-import type { Place } from "./place.js";
+import type { Backend } from "./backend.js";
 import {
   corruptError,
   draftPattern,
@@ -41,8 +41,8 @@ export interface PruneResult {
 
 /** @throws QuorumError `corrupt`, before it removes anything, if it cannot tell what a remaining snapshot needs */
 export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Promise<PruneResult> {
-  const { place } = run;
-  const repository = await Repository.open(place);
+  const { backend } = run;
+  const repository = await Repository.open(backend);
   for (const id of options.snapshots) await repository.findSnapshot(id);
   let plan: Plan | undefined;
   const pruneUnder = async (lock: Lock): Promise<PruneResult> => {
@@ -52,11 +52,11 @@ export async function pruneSnapshots(run: BackupRun, options: PruneOptions): Pro
       await lock.renew();
       await inParallel(names, run, (name) => {
         lock.check();
-        return place.remove(name);
+        return backend.remove(name);
       });
     }
     // A key that may not delete leaves these behind. This one may be such a key too.
-    if (!options.dryRun) await inParallel(emptiedIn(place), run, (name) => place.remove(name)).catch(noop);
+    if (!options.dryRun) await inParallel(emptiedIn(backend), run, (name) => backend.remove(name)).catch(noop);
     return plan.result;
   };
   for (;;) {
@@ -79,13 +79,13 @@ interface Plan {
 }
 
 /**
- * Removes one object from a place that has no room for a lock. Other runs cannot see this one, so it looks for them
+ * Removes one object from a backend that has no room for a lock. Other runs cannot see this one, so it looks for them
  * before and after. One that begins later does not find the object; one that began in between gets it back.
  *
  * @returns false if nothing is left to remove
  */
 async function makeRoom(run: BackupRun, repository: Repository, plan: Plan): Promise<boolean> {
-  const { place, call } = run;
+  const { backend, call } = run;
   const name = plan.steps.find((names) => names.length > 0)?.shift();
   if (name === undefined) return false;
   const requireAlone = async (): Promise<void> => {
@@ -93,12 +93,12 @@ async function makeRoom(run: BackupRun, repository: Repository, plan: Plan): Pro
     await requireSameSnapshots(repository, plan);
   };
   call.signal.throwIfAborted();
-  const bytes = await place.read(name);
+  const bytes = await backend.read(name);
   await requireAlone();
-  await place.remove(name);
+  await backend.remove(name);
   await requireAlone().catch(async (thrown: unknown) => {
     if (bytes)
-      await place.write(name, bytes).catch((cause: unknown) => {
+      await backend.write(name, bytes).catch((cause: unknown) => {
         throw new QuorumError({
           code: "unknown_outcome",
           message: `another run may need ${name}, which is removed; run \`quorumfs backup verify\``,
@@ -116,13 +116,13 @@ async function requireSameSnapshots(repository: Repository, { kept, result }: Pl
   throw refused("another run has changed the backup meanwhile; run the command again");
 }
 
-async function* emptiedIn(place: Place): AsyncGenerator<string> {
+async function* emptiedIn(backend: Backend): AsyncGenerator<string> {
   for (const folder of ["locks/", "reading/"])
-    for await (const { name, size } of place.list(folder)) if (size === 0) yield name;
+    for await (const { name, size } of backend.list(folder)) if (size === 0) yield name;
 }
 
 async function planOf(run: BackupRun, repository: Repository, options: PruneOptions): Promise<Plan> {
-  const { place } = run;
+  const { backend } = run;
   const neededIds = new Set<string>();
   const markNeeded = async (buckets: readonly BucketIndex[]): Promise<void> => {
     for (const page of buckets.flatMap(({ pages }) => pages)) {
@@ -160,7 +160,7 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
   const unusedObjects: string[] = [];
   let deletedBytes = 0;
   for (const folder of ["index/", "packs/", "tmp/"]) {
-    for await (const { name, size } of place.list(folder)) {
+    for await (const { name, size } of backend.list(folder)) {
       const [, id] = objectPattern.exec(name) ?? [];
       // Of the objects that are neither packs nor pages, only leftover temporary files are removed.
       const isUnused = id === undefined ? draftPattern.test(name) : !neededIds.has(id);
@@ -169,7 +169,7 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
       deletedBytes += size;
     }
   }
-  const reason = deletedBytes > 0 ? await place.whyKeepsRemoved?.() : undefined;
+  const reason = deletedBytes > 0 ? await backend.whyKeepsRemoved?.() : undefined;
   if (reason) run.reporter.note(`deleting ${formatBytes(deletedBytes)} does not count as freed, since ${reason}`);
   const bytes = { deletedBytes, freedBytes: reason ? 0 : deletedBytes };
   const snapshots = removed.map(({ name }) => name);

@@ -16,7 +16,7 @@ import {
   sealedFeature,
   versionsFeature,
 } from "./format.js";
-import type { Place } from "./place.js";
+import type { Backend } from "./backend.js";
 
 const checkpointName = "unfinished.json";
 const snapshotPattern = /^(snapshots\/[\dT.-]+Z-([\da-f]{12})\.json)(?:\.done)?$/;
@@ -63,52 +63,52 @@ export function rethrowUnlessCorrupt(thrown: unknown): QuorumError {
 export class Repository {
   /** Tells this backup from another at the same path. Undefined until {@link identify} has given it one. */
   readonly id: string | undefined;
-  readonly #place: Place;
+  readonly #backend: Backend;
   /** The ids of the intact pages that have been read, by the SHA-256 of their text. */
   readonly #readPages = new Map<string, string>();
 
-  private constructor(place: Place, id?: string) {
+  private constructor(backend: Backend, id?: string) {
     this.id = id;
-    this.#place = place;
+    this.#backend = backend;
   }
 
   /** @throws QuorumError `not_found`, `corrupt`, `invalid_argument` for a newer format */
-  static async open(place: Place): Promise<Repository> {
-    const marker = await place.read(markerName);
+  static async open(backend: Backend): Promise<Repository> {
+    const marker = await backend.read(markerName);
     if (!marker) {
-      throw new QuorumError({ code: "not_found", message: `${place.url} is not a backup: it has no ${markerName}` });
+      throw new QuorumError({ code: "not_found", message: `${backend.url} is not a backup: it has no ${markerName}` });
     }
     const { version, id } = tryParseJson<{ version?: unknown; id?: string }>(marker) ?? {};
-    if (typeof version !== "number" || version < 1) throw corruptError(`${markerName} in ${place.url} is damaged`);
-    if (version > formatVersion) throw invalidArgument(`${place.url} has format ${version}; use a newer quorumfs`);
-    return new Repository(place, id);
+    if (typeof version !== "number" || version < 1) throw corruptError(`${markerName} in ${backend.url} is damaged`);
+    if (version > formatVersion) throw invalidArgument(`${backend.url} has format ${version}; use a newer quorumfs`);
+    return new Repository(backend, id);
   }
 
-  /** Initializes a new backup if the place is empty. */
-  static async openOrCreate(place: Place): Promise<Repository> {
-    if (await place.read(markerName)) return Repository.open(place);
-    for await (const { name } of place.list("")) {
+  /** Initializes a new backup if the backend is empty. */
+  static async openOrCreate(backend: Backend): Promise<Repository> {
+    if (await backend.read(markerName)) return Repository.open(backend);
+    for await (const { name } of backend.list("")) {
       if (draftPattern.test(name)) continue;
       // Another run may have just initialized it.
-      if (await place.read(markerName)) break;
-      throw invalidArgument(`${place.url} is neither empty nor a backup; choose a new directory or prefix`);
+      if (await backend.read(markerName)) break;
+      throw invalidArgument(`${backend.url} is neither empty nor a backup; choose a new directory or prefix`);
     }
-    await place.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion })));
-    return new Repository(place);
+    await backend.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion })));
+    return new Repository(backend);
   }
 
   /** @returns the backup's id, which it gets now if it has none */
   async identify(random: Random): Promise<string> {
     if (this.id !== undefined) return this.id;
     const id = random.bytes(16).toHex();
-    await this.#place.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion, id })));
+    await this.#backend.write(markerName, Buffer.from(JSON.stringify({ version: formatVersion, id })));
     return id;
   }
 
   /** Newest first: each comes before its parent. */
   async snapshots(): Promise<SnapshotName[]> {
     const snapshotsByName = new Map<string, SnapshotName>();
-    for await (const object of this.#place.list("snapshots/")) {
+    for await (const object of this.#backend.list("snapshots/")) {
       const [, name, id] = snapshotPattern.exec(object.name) ?? [];
       if (name !== undefined && id !== undefined) snapshotsByName.set(name, { id, name });
     }
@@ -124,7 +124,7 @@ export class Repository {
   async findSnapshot(id: string): Promise<SnapshotName> {
     const match = (await this.snapshots()).find((snapshot) => snapshot.id === id);
     if (match) return match;
-    const message = `${this.#place.url} has no snapshot ${id}; \`quorumfs backup list\` shows all`;
+    const message = `${this.#backend.url} has no snapshot ${id}; \`quorumfs backup list\` shows all`;
     throw new QuorumError({ code: "not_found", message });
   }
 
@@ -150,8 +150,8 @@ export class Repository {
     const id = sha256(bytes).slice(0, 12);
     const time = isoTime(Math.max(dateOf(snapshot.startedAt).getTime(), parent ? timeInName(parent) + 1 : 0));
     const name = `snapshots/${time.replaceAll(":", "-")}-${id}.json`;
-    await this.#place.write(name, bytes);
-    await this.#place.write(receiptName(name), Buffer.alloc(0));
+    await this.#backend.write(name, bytes);
+    await this.#backend.write(receiptName(name), Buffer.alloc(0));
     return id;
   }
 
@@ -169,7 +169,7 @@ export class Repository {
     if (id === undefined) {
       const compressed = gzipSync(text);
       id = sha256(compressed);
-      await this.#place.write(pageName(id), compressed);
+      await this.#backend.write(pageName(id), compressed);
     }
     const bytes = entries.reduce((sum, { size }) => sum + size, 0);
     return { id, first: entries[0]?.path ?? "", last: entries.at(-1)?.path ?? "", files: entries.length, bytes };
@@ -178,23 +178,23 @@ export class Repository {
   /** The size of each pack, by id. */
   async packs(): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    for await (const { name, size } of this.#place.list("packs/")) sizes.set(name.slice(-64), size);
+    for await (const { name, size } of this.#backend.list("packs/")) sizes.set(name.slice(-64), size);
     return sizes;
   }
 
   /** The index pages that unfinished runs have stored. Only a hint: the caller verifies the pages and packs. */
   async readCheckpoint(): Promise<readonly BucketIndex[]> {
-    const buckets = tryParseJson<{ buckets?: BucketIndex[] }>(await this.#place.read(checkpointName))?.buckets;
+    const buckets = tryParseJson<{ buckets?: BucketIndex[] }>(await this.#backend.read(checkpointName))?.buckets;
     return Array.isArray(buckets) ? buckets.filter(({ pages }) => Array.isArray(pages)) : [];
   }
 
   writeCheckpoint(buckets: readonly BucketIndex[]): Promise<void> {
-    if (buckets.length === 0) return discard(this.#place, checkpointName);
-    return this.#place.write(checkpointName, Buffer.from(JSON.stringify({ buckets })));
+    if (buckets.length === 0) return discard(this.#backend, checkpointName);
+    return this.#backend.write(checkpointName, Buffer.from(JSON.stringify({ buckets })));
   }
 
   async #read(name: string, hash: string): Promise<Buffer> {
-    const bytes = await this.#place.read(name);
+    const bytes = await this.#backend.read(name);
     if (bytes && sha256(bytes).startsWith(hash)) return bytes;
     throw corruptError(`${name} is ${bytes ? "damaged" : "missing"}`);
   }
@@ -204,15 +204,15 @@ export class Repository {
  * Ends a lock, a note or a checkpoint. A key that may not delete empties it instead, which readers take for the same.
  * Failures are ignored: a leftover only costs time.
  */
-export async function discard(place: Place, name: string): Promise<void> {
-  await place.remove(name).catch(async (thrown: unknown) => {
-    if (QuorumError.from(thrown).code === "permission_denied") await place.write(name, Buffer.alloc(0)).catch(noop);
+export async function discard(backend: Backend, name: string): Promise<void> {
+  await backend.remove(name).catch(async (thrown: unknown) => {
+    if (QuorumError.from(thrown).code === "permission_denied") await backend.write(name, Buffer.alloc(0)).catch(noop);
   });
 }
 
 /** The names in a folder that {@link discard} has not emptied. */
-export async function* namesIn(place: Place, folder: string): AsyncGenerator<string> {
-  for await (const { name, size } of place.list(folder)) if (size > 0) yield name;
+export async function* namesIn(backend: Backend, folder: string): AsyncGenerator<string> {
+  for await (const { name, size } of backend.list(folder)) if (size > 0) yield name;
 }
 
 function timeInName({ name }: SnapshotName): number {
@@ -239,8 +239,11 @@ export function summaryOf(id: string, { startedAt, clusterId, selection, unreada
 }
 
 /** Newest first. @param onDamage called for each snapshot that cannot be read */
-export async function listSnapshots(place: Place, onDamage: (error: QuorumError) => void): Promise<SnapshotSummary[]> {
-  const repository = await Repository.open(place);
+export async function listSnapshots(
+  backend: Backend,
+  onDamage: (error: QuorumError) => void,
+): Promise<SnapshotSummary[]> {
+  const repository = await Repository.open(backend);
   const summaries: SnapshotSummary[] = [];
   for (const name of await repository.snapshots()) {
     const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);

@@ -29,7 +29,7 @@ export async function restoreSnapshot(
 ): Promise<RestoreResult> {
   const { part, dryRun, judgement } = options;
   const { call, clock, reporter } = run;
-  const repository = await Repository.open(run.place);
+  const repository = await Repository.open(run.backend);
   const { id, snapshot } = await chooseSnapshot(repository, { id: options.snapshot, bucket: part?.bucket });
   const path = part?.path ?? "";
   const mayContainPath = ({ first, last }: Page): boolean =>

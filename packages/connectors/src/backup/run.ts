@@ -1,10 +1,10 @@
 import { type Clock, comparePaths, type Random } from "@quorumfs/core";
 import type { Reporter } from "../reporter.js";
-import type { Place } from "./place.js";
+import type { Backend } from "./backend.js";
 
 /** What every backup command receives. */
 export interface BackupRun {
-  readonly place: Place;
+  readonly backend: Backend;
   readonly clock: Clock;
   readonly random: Random;
   readonly reporter: Reporter;

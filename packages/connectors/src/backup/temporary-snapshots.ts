@@ -1,5 +1,5 @@
 /**
- * Lets a backup read a bucket at one moment, from a temporary snapshot in the cluster. A note in the backup's place
+ * Lets a backup read a bucket at one moment, from a temporary snapshot in the cluster. A note in the backup's backend
  * names that snapshot first, so that a later run can delete what a killed one has left, and nothing else.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";
@@ -40,15 +40,15 @@ export class TemporarySnapshots {
 
   async deleteLeftovers(): Promise<void> {
     const { run, cluster, clusterId } = this.#options;
-    for await (const name of namesIn(run.place, folder)) {
-      const left = tryParseJson<Temporary>(await run.place.read(name));
+    for await (const name of namesIn(run.backend, folder)) {
+      const left = tryParseJson<Temporary>(await run.backend.read(name));
       if (left?.clusterId !== clusterId) continue;
       // The cluster is asked first: a lock can take minutes to judge.
       const isGone = await unlessMissing(cluster.snapshots.list(left.bucket, run.call)).then(
         (all) => !all?.some((one) => one.name === left.snapshot),
         () => false,
       );
-      if (isGone) await discard(run.place, name);
+      if (isGone) await discard(run.backend, name);
       else if (await isReleased(run, left.lock)) await this.#delete(left);
     }
   }
@@ -79,7 +79,7 @@ export class TemporarySnapshots {
     if (unchanged) return unchanged;
 
     const temporary = { clusterId, bucket, snapshot, lock: lock.name };
-    await run.place.write(noteName(temporary), Buffer.from(JSON.stringify(temporary)));
+    await run.backend.write(noteName(temporary), Buffer.from(JSON.stringify(temporary)));
     const taken = await cluster.snapshots
       .create(bucket, { ...run.call, name: snapshot, temporary: true })
       .catch((thrown: unknown) => QuorumError.from(thrown));
@@ -94,7 +94,7 @@ export class TemporarySnapshots {
       });
     } finally {
       const isRefused = taken instanceof QuorumError && refusals.includes(taken.code);
-      await (isRefused ? discard(run.place, noteName(temporary)) : this.#delete(temporary));
+      await (isRefused ? discard(run.backend, noteName(temporary)) : this.#delete(temporary));
     }
   }
 
@@ -104,7 +104,7 @@ export class TemporarySnapshots {
     try {
       // Without the signal, so that an interrupted run does it too.
       await unlessMissing(cluster.snapshots.delete(bucket, snapshot, { timeoutMs: run.call.timeoutMs }));
-      await discard(run.place, noteName(temporary));
+      await discard(run.backend, noteName(temporary));
     } catch (thrown) {
       const { message } = QuorumError.from(thrown);
       run.reporter.note(`the next run will try again to delete snapshot ${snapshot} of bucket ${bucket}: ${message}`);

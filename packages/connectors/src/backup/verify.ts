@@ -41,7 +41,7 @@ export interface VerifyResult {
 
 /** Writes nothing, and needs no cluster. */
 export async function verifySnapshots(run: BackupRun, options: VerifyOptions): Promise<VerifyResult> {
-  const repository = await Repository.open(run.place);
+  const repository = await Repository.open(run.backend);
   const names = options.snapshot ? [await repository.findSnapshot(options.snapshot)] : await repository.snapshots();
   if (names.length === 0) throw new QuorumError({ code: "not_found", message: "the backup has no snapshot yet" });
   // Ids of the packs and pages that are intact.

@@ -5,7 +5,7 @@ import { json } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
+import { createSnapshot, directoryBackend, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { CopyJudgement, dayMs, noop, ruleForChange, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { grpcNetwork } from "@quorumfs/rpc";
@@ -513,7 +513,7 @@ test("a backup restores rules and their targets, except into a bucket with a dif
   const notifications = [{ id: "a", target: "saved", events: ["s3:ObjectRemoved:*"] }];
   const { settings } = await fs.buckets.setSettings(bucket, { lifecycle: [expired], notifications });
   const run = {
-    ...{ ...ports, place: directoryPlace(bench.path("backup")), progress: { files: 0, bytes: 0, skippedBytes: 0 } },
+    ...{ ...ports, place: directoryBackend(bench.path("backup")), progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ reporter: { note: noop, detail: noop, problem: noop }, parallel: 1 },
     call: { timeoutMs: 30_000, signal: new AbortController().signal },
   };

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
+import { createSnapshot, directoryBackend, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { CopyJudgement, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom } from "@quorumfs/platform";
 import { startCluster } from "@quorumfs/test-support";
@@ -117,7 +117,7 @@ test("a backup restores a bucket's schemes, also in a cluster with a default one
   const { store } = await fs.buckets.create("saved", { store: { scheme: "2x", afterMs: 5, classes: { COLD: "2+1" } } });
   const run = {
     ...ports,
-    place: directoryPlace(join(cluster.dataDir, "backup")),
+    place: directoryBackend(join(cluster.dataDir, "backup")),
     reporter: { note: noop, detail: noop, problem: noop },
     progress: { files: 0, bytes: 0, skippedBytes: 0 },
     parallel: 1,

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "@jest/globals";
 import { PutBucketPolicyCommand, PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { connect } from "@quorumfs/client";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
+import { createSnapshot, directoryBackend, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { CopyJudgement, AccessKeys, noop, publicAccessBlock, silentLog } from "@quorumfs/core";
 import { privateFile, systemClock, systemRandom } from "@quorumfs/platform";
 import { AdminServiceService } from "@quorumfs/proto";
@@ -362,7 +362,7 @@ test("a backup restores settings, but not public access if the bucket gets a dif
   });
   const { settings } = await fs.buckets.setSettings(bucket, { publicAccessBlock: publicAccessBlock(true) });
   const run = {
-    ...{ place: directoryPlace(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
+    ...{ place: directoryBackend(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
     ...{ reporter: { note: noop, detail: noop, problem: noop }, progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ parallel: 1, call: { timeoutMs: 30_000, signal: new AbortController().signal } },
   };

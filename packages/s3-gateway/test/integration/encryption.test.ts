@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, jest, test } from "@jest/globals";
 import { GetObjectCommand } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
-import { createSnapshot, directoryPlace, restoreSnapshot } from "@quorumfs/connectors/backup";
+import { createSnapshot, directoryBackend, restoreSnapshot } from "@quorumfs/connectors/backup";
 import { CopyJudgement, envelopeOf, noop, silentLog } from "@quorumfs/core";
 import { systemClock, systemRandom, unwrapForCustomer } from "@quorumfs/platform";
 import { FileServiceService, GetRequest, PutRequest } from "@quorumfs/proto";
@@ -412,14 +412,14 @@ test("backup and replication carry an object to other buckets without its key, b
   );
   await s3("PutObject", { Bucket: "saved", Key: "b", Body: "abc", ...kms });
   const run = {
-    ...{ place: directoryPlace(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
+    ...{ backend: directoryBackend(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
     ...{ reporter: { note: noop, detail: noop, problem: noop }, progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ parallel: 1, call: { timeoutMs: 30_000, signal: new AbortController().signal } },
   };
   const judgement = new CopyJudgement(new Set(), run.reporter);
   await createSnapshot(run, fs, { judgement, buckets: ["saved"] });
   await restoreSnapshot(run, fs, { judgement, part: { bucket: "saved", path: "", to: "restored" }, files: true });
-  const repository = await Repository.openOrCreate(run.place);
+  const repository = await Repository.openOrCreate(run.backend);
   expect((await repository.readSnapshot((await repository.snapshots())[0])).requires).toEqual(["encrypted objects"]);
   const [source, copy] = ["saved", "files"].map((bucket) => new ClusterBucket(fs, { bucket, prefix: "" }, {}));
   const target = await clusterTarget(copy, run.random);
@@ -473,7 +473,7 @@ test("neither the data directory nor the log holds content, a hash of it, or a k
     bytes.toString("hex"),
     bytes.toString("base64"),
   ]);
-  expect([control, marker, ...secrets].filter((wanted) => places.some((place) => place.includes(wanted)))).toEqual([
+  expect([control, marker, ...secrets].filter((wanted) => places.some((backend) => backend.includes(wanted)))).toEqual([
     control,
   ]);
 });

@@ -10,7 +10,7 @@ const minuteMs = 60_000;
 function backup() {
   const objects = new Map<string, Buffer>();
   const time = new VirtualClock({ wallMs: 0 });
-  const place = {
+  const backend = {
     read: async (name) => objects.get(name),
     write: async (name, bytes) => void objects.set(name, bytes),
     remove: async (name) => void objects.delete(name),
@@ -21,24 +21,24 @@ function backup() {
   };
   /** A run on a machine whose clock shows this day. */
   const runOn = (day: number) => ({
-    ...{ place, parallel: 1, random: { bytes: randomBytes }, reporter: { note: noop } },
+    ...{ backend, parallel: 1, random: { bytes: randomBytes }, reporter: { note: noop } },
     clock: { nowMs: () => time.nowMs(), wallMs: () => time.nowMs() + day * dayMs, after: time.after.bind(time) },
     call: { signal: new AbortController().signal },
   });
-  return { objects, time, place, runOn };
+  return { objects, time, backend, runOn };
 }
 
 /** Makes snapshots on these days, in this order, and prunes on the last. @returns the days that are left */
 async function prune(days: readonly number[], withinDays: number): Promise<number[]> {
-  const { place, runOn } = backup();
-  const repository = await Repository.openOrCreate(place);
+  const { backend, runOn } = backup();
+  const repository = await Repository.openOrCreate(backend);
   for (const day of days) {
     const startedAt = new Date(day * dayMs).toISOString();
     const [parent] = await repository.snapshots();
     await repository.writeSnapshot({ startedAt, requires: [], selection: [], unreadable: 0, buckets: [] }, parent);
   }
   await pruneSnapshots(runOn(days.at(-1)), { snapshots: [], keep: { last: 1, withinMs: withinDays * dayMs } });
-  return (await listSnapshots(place, noop)).map(({ startedAt }) => Date.parse(startedAt) / dayMs).reverse();
+  return (await listSnapshots(backend, noop)).map(({ startedAt }) => Date.parse(startedAt) / dayMs).reverse();
 }
 
 const pack = `packs/00/${"0".repeat(64)}`;
@@ -48,12 +48,12 @@ const lockOf = (command: string, day: number) =>
 
 /** Prunes a place that has room only once its unused pack is gone. Another run writes `rival` just before that. */
 async function pruneFull(rival?: string) {
-  const { objects, place, runOn } = backup();
-  await Repository.openOrCreate(place);
+  const { objects, backend, runOn } = backup();
+  await Repository.openOrCreate(backend);
   objects.set(pack, Buffer.from("unused"));
-  const { write, remove } = place;
-  place.write = (name, bytes) => (objects.has(pack) ? refuse("resource_exhausted") : write(name, bytes));
-  place.remove = (name) => (name === pack && rival && objects.set(rival, lockOf("create", 1)), remove(name));
+  const { write, remove } = backend;
+  backend.write = (name, bytes) => (objects.has(pack) ? refuse("resource_exhausted") : write(name, bytes));
+  backend.remove = (name) => (name === pack && rival && objects.set(rival, lockOf("create", 1)), remove(name));
   const outcome = await pruneSnapshots(runOn(1), { snapshots: [] }).catch((error) => error);
   return [outcome.code, objects.has(pack)];
 }
@@ -68,9 +68,9 @@ export const stories = {
     assert.deepEqual(await pruneFull(snapshot), ["precondition_failed", true]);
   },
   async "a key that may not delete releases its lock"() {
-    const { objects, place, runOn } = backup();
-    await Repository.openOrCreate(place);
-    const addOnly = { ...runOn(1), place: { ...place, remove: () => refuse("permission_denied") } };
+    const { objects, backend, runOn } = backup();
+    await Repository.openOrCreate(backend);
+    const addOnly = { ...runOn(1), backend: { ...backend, remove: () => refuse("permission_denied") } };
     for (const command of ["prune", "create"]) await assert.doesNotReject(withLock(addOnly, command, noop));
     await assert.doesNotReject(pruneSnapshots(runOn(1), { snapshots: [] }));
     assert.equal(objects.size, 1);

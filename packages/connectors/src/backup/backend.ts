@@ -9,14 +9,14 @@ import { unlessMissing } from "../unless-missing.js";
  * A backup's destination, a directory or an S3 bucket. It holds objects with names such as `packs/3f/3f2a…`. Its
  * methods fail with a QuorumError.
  */
-export interface Place {
+export interface Backend {
   /** For messages. */
   readonly url: string;
   /** `BUCKET/PREFIX/`, if it is in an S3 store. */
   readonly s3Prefix?: string;
   /** @returns a buffer that is the caller's; undefined if there is no such object */
   read(name: string): Promise<Buffer | undefined>;
-  /** Atomic, and durable when it resolves. @throws QuorumError `resource_exhausted` if the place is full */
+  /** Atomic, and durable when it resolves. @throws QuorumError `resource_exhausted` if the backend is full */
   write(name: string, bytes: Buffer): Promise<void>;
   /** Succeeds even if the object does not exist. */
   remove(name: string): Promise<void>;
@@ -27,13 +27,13 @@ export interface Place {
   close?(): void;
 }
 
-export interface S3PlaceOptions extends S3ConnectionOptions {
+export interface S3BackendOptions extends S3ConnectionOptions {
   readonly prefix: string;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-export function s3Place(options: S3PlaceOptions): Place {
+export function s3Backend(options: S3BackendOptions): Backend {
   const { bucket, prefix } = options;
   // The signal stops retries but not requests, so that an interrupted run can still remove its lock.
   const s3 = new S3Client({ ...options, retries: new S3Retries(options), signal: new AbortController().signal });

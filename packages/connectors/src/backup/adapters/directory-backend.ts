@@ -12,12 +12,12 @@ import {
   readUncached,
 } from "@quorumfs/platform";
 import { markerName } from "../format.js";
-import type { Place } from "../place.js";
+import type { Backend } from "../backend.js";
 
 const foreignAdvice = "if another user has written to this backup, take it back with chown -R";
 
 /** A backup in a local directory, which only its owner can read. */
-export function directoryPlace(directory: string): Place {
+export function directoryBackend(directory: string): Backend {
   const root = resolve(directory);
   const throwLocalError = (verb: string, name: string) => (cause: unknown) => {
     const error = localError(`cannot ${verb} ${join(directory, name)}`, cause);
@@ -66,7 +66,7 @@ export function directoryPlace(directory: string): Place {
     await syncDirectory(dirname(path));
   }
 
-  async function* list(folder: string): ReturnType<Place["list"]> {
+  async function* list(folder: string): ReturnType<Backend["list"]> {
     const children = await quickFs.entries(join(root, folder)).catch(throwUnlessMissing("list", folder));
     const names = (children ?? [])
       .map((child) => folder + child.name.toString())

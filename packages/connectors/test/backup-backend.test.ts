@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, test } from "@jest/globals";
-import { s3Place } from "../src/backup/place.js";
+import { s3Backend } from "../src/backup/backend.js";
 
 const clockWithoutDelays = {
   after(_delayMs: number, action: () => void) {
@@ -29,7 +29,7 @@ async function startFlakyStore(keys: readonly string[]) {
 test("a listing survives any number of failures, as long as it makes progress between them", async () => {
   const keys = Array.from({ length: 20 }, (_, index) => `packs/${index}`);
   await using store = await startFlakyStore(keys);
-  const place = s3Place({
+  const backend = s3Backend({
     endpoint: new URL(`http://127.0.0.1:${store.address().port}`),
     region: "us-east-1",
     bucket: "backups",
@@ -41,7 +41,7 @@ test("a listing survives any number of failures, as long as it makes progress be
     random: { fraction: () => 0 },
   });
   const listed = [];
-  for await (const { name } of place.list("packs/")) listed.push(name);
-  place.close();
+  for await (const { name } of backend.list("packs/")) listed.push(name);
+  backend.close();
   expect(listed).toEqual(keys);
 });

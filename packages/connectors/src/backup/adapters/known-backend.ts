@@ -12,7 +12,7 @@ import { markerName } from "../format.js";
 import { Repository, sha256 } from "../repository.js";
 import type { BackupRun } from "../run.js";
 
-interface PlaceOptions {
+interface KnownBackendOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly allowsUnmounted: boolean;
   /** Accepts a directory that lacks the backup which it has had. */
@@ -24,23 +24,23 @@ interface PlaceOptions {
  *
  * @throws QuorumError `precondition_failed`
  */
-export async function inKnownPlace<Result>(
+export async function inKnownBackend<Result>(
   run: BackupRun,
-  { environment, allowsUnmounted, isNew }: PlaceOptions,
+  { environment, allowsUnmounted, isNew }: KnownBackendOptions,
   create: () => Promise<Result>,
 ): Promise<Result> {
-  const { place, random, reporter } = run;
+  const { backend, random, reporter } = run;
   const directories = noteDirectories(environment);
-  await requireMounted(place.url, { directories, allowsUnmounted });
+  await requireMounted(backend.url, { directories, allowsUnmounted });
   if (directories.length === 0) return create();
-  const notes = directories.map((one) => privateFile(join(one, sha256(Buffer.from(resolve(place.url))))));
+  const notes = directories.map((one) => privateFile(join(one, sha256(Buffer.from(resolve(backend.url))))));
   const texts = await Promise.all(notes.map((note) => note.read().catch(noop)));
   const knownIds = new Set(texts.flatMap((text) => text?.split("\n") ?? []));
-  const open = async () => (await place.read(markerName)) && Repository.open(place);
+  const open = async () => (await backend.read(markerName)) && Repository.open(backend);
   const found = await open();
   if (knownIds.size > 0 && !knownIds.has(found?.id ?? "") && !isNew && !allowsUnmounted) {
     const mount = imageVolumesVariable in environment ? "mount its disk and restart the container" : "mount its disk";
-    const message = `${place.url} ${found ? "has another backup than before" : "no longer has its backup"}; ${mount}, or add --new-place to go on here`;
+    const message = `${backend.url} ${found ? "has another backup than before" : "no longer has its backup"}; ${mount}, or add --new-place to go on here`;
     throw new QuorumError({ code: "precondition_failed", message });
   }
   const remember = async (): Promise<void> => {
@@ -63,7 +63,7 @@ export async function inKnownPlace<Result>(
 }
 
 /** A container loses its home when it is recreated, so in our image, the volume with the server's data has them too. */
-function noteDirectories(environment: PlaceOptions["environment"]): string[] {
+function noteDirectories(environment: KnownBackendOptions["environment"]): string[] {
   const { XDG_STATE_HOME, HOME, [imageVolumesVariable]: volumes = "" } = environment;
   const state = XDG_STATE_HOME || (HOME && join(HOME, ".local", "state"));
   const [ours, minios] = volumes.includes(",") ? volumes.split(",") : [];
