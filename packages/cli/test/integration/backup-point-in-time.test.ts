@@ -125,10 +125,10 @@ test("the next run deletes a snapshot that was left behind, but none that is in 
 
 test("a run does not wait for the locks that stay in a place where it may not delete", async () => {
   const directory = directoryBackend(bench.path("add-only"));
-  const place = { ...directory, remove: () => Promise.reject(new Error("denied")) };
+  const backend = { ...directory, remove: () => Promise.reject(new Error("denied")) };
   const call = { signal: new AbortController().signal, timeoutMs: 60_000 };
   const note = (text: string) => expect(text).not.toContain("waiting");
-  const run = { place, call, reporter: { note, detail: noop, problem: noop }, random: systemRandom(), parallel: 1 };
+  const run = { backend, call, reporter: { note, detail: noop, problem: noop }, random: systemRandom(), parallel: 1 };
   for (const days of [1, 2]) {
     const clock = new VirtualClock({ wallMs: days * dayMs });
     const night = { ...run, clock, progress: { files: 0, bytes: 0 } };
@@ -199,7 +199,7 @@ test("a restore point that is pruned while it is read does not count as damaged"
     const { id } = await backup("create fleeting");
     const directory = directoryBackend(bench.path("backup"));
     let pruned;
-    const place = {
+    const backend = {
       ...directory,
       async read(name: string) {
         if (name.startsWith("index/")) await (pruned ??= backup(`prune ${id}`));
@@ -208,7 +208,7 @@ test("a restore point that is pruned while it is read does not count as damaged"
     };
     const call = { signal: new AbortController().signal, timeoutMs: 60_000 };
     const reporter = { note: noop, detail: noop, problem: noop };
-    const run = { place, call, reporter, clock: systemClock(), random: systemRandom(), parallel: 1 };
+    const run = { backend, call, reporter, clock: systemClock(), random: systemRandom(), parallel: 1 };
     return read({ ...run, progress: { files: 0, bytes: 0 } }, id);
   }
   const onDamage = ({ message }) => Promise.reject(new Error(message));

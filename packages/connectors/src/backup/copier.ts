@@ -93,7 +93,7 @@ export class Copier {
   }
 
   /**
-   * Spares a small bucket its snapshot if it has exactly the versions of an earlier one, whose index then stands.
+   * Spares a small bucket its snapshot if it has exactly the versions of an earlier backup, whose index then stands.
    * A listing can miss a new file that is being renamed, so it takes two.
    *
    * @returns undefined if anything differs, or is to be copied again

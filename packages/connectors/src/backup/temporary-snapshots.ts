@@ -1,5 +1,5 @@
 /**
- * Lets a backup read a bucket at one moment, from a temporary snapshot in the cluster. A note in the backup's backend
+ * Lets a backup read a bucket at one moment, from a temporary snapshot in the cluster. A note in the backend
  * names that snapshot first, so that a later run can delete what a killed one has left, and nothing else.
  */
 import type { BucketInfo, QuorumFs } from "@quorumfs/client";

@@ -513,7 +513,7 @@ test("a backup restores rules and their targets, except into a bucket with a dif
   const notifications = [{ id: "a", target: "saved", events: ["s3:ObjectRemoved:*"] }];
   const { settings } = await fs.buckets.setSettings(bucket, { lifecycle: [expired], notifications });
   const run = {
-    ...{ ...ports, place: directoryBackend(bench.path("backup")), progress: { files: 0, bytes: 0, skippedBytes: 0 } },
+    ...{ ...ports, backend: directoryBackend(bench.path("backup")), progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ reporter: { note: noop, detail: noop, problem: noop }, parallel: 1 },
     call: { timeoutMs: 30_000, signal: new AbortController().signal },
   };

@@ -117,7 +117,7 @@ test("a backup restores a bucket's schemes, also in a cluster with a default one
   const { store } = await fs.buckets.create("saved", { store: { scheme: "2x", afterMs: 5, classes: { COLD: "2+1" } } });
   const run = {
     ...ports,
-    place: directoryBackend(join(cluster.dataDir, "backup")),
+    backend: directoryBackend(join(cluster.dataDir, "backup")),
     reporter: { note: noop, detail: noop, problem: noop },
     progress: { files: 0, bytes: 0, skippedBytes: 0 },
     parallel: 1,

@@ -362,7 +362,7 @@ test("a backup restores settings, but not public access if the bucket gets a dif
   });
   const { settings } = await fs.buckets.setSettings(bucket, { publicAccessBlock: publicAccessBlock(true) });
   const run = {
-    ...{ place: directoryBackend(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
+    ...{ backend: directoryBackend(join(cluster.dataDir, "backup")), clock: systemClock(), random: systemRandom() },
     ...{ reporter: { note: noop, detail: noop, problem: noop }, progress: { files: 0, bytes: 0, skippedBytes: 0 } },
     ...{ parallel: 1, call: { timeoutMs: 30_000, signal: new AbortController().signal } },
   };

@@ -473,7 +473,7 @@ test("neither the data directory nor the log holds content, a hash of it, or a k
     bytes.toString("hex"),
     bytes.toString("base64"),
   ]);
-  expect([control, marker, ...secrets].filter((wanted) => places.some((backend) => backend.includes(wanted)))).toEqual([
+  expect([control, marker, ...secrets].filter((wanted) => places.some((bytes) => bytes.includes(wanted)))).toEqual([
     control,
   ]);
 });
