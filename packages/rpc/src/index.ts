@@ -4,7 +4,7 @@ export { callOtherThread, linksForNewThread, serveOtherThread } from "./adapters
 export { probePort } from "./adapters/probe-port.js";
 export { type CancelCall, Lane, type LaneOptions } from "./lane/lane.js";
 export { type LaneCaller, serveLane, type ServedLane, type ServeLaneOptions } from "./lane/serve-lane.js";
-export { LeaderChannel, relayHeader } from "./leader/leader-channel.js";
+export { LeaderChannel, forwardHeader } from "./leader/leader-channel.js";
 export { errorFromDetail, errorToDetail } from "./wire/error-detail.js";
 export { decodeManifest, encodeManifest } from "./wire/manifest-codec.js";
 export { lockFromWire, lockToWire, retentionFromWire, retentionToWire, versioningFromWire } from "./wire/versions.js";

@@ -238,8 +238,9 @@ export async function openLeader(options: LeaderOptions): Promise<Leader> {
     log,
   });
   const requests = new RequestLog({ state, disk, log });
-  const relayOf = (node: NodeId) => term.group?.members.find(({ id }) => id === heartbeats.relayOf(node))?.address;
-  const dataNodes = new DataNodes({ network, state, clock, version, hasTls, relayOf });
+  const forwarderOf = (node: NodeId) =>
+    term.group?.members.find(({ id }) => id === heartbeats.forwarderOf(node))?.address;
+  const dataNodes = new DataNodes({ network, state, clock, version, hasTls, forwarderOf });
   const silentNodes = new SilentNodes({
     state,
     dataNodes,

@@ -38,7 +38,7 @@ import { type EarlierEvent, type Leader, openLeader } from "./leader.js";
 import type { ScheduledPass } from "./lifecycle/schedule.js";
 import { ReportedClock } from "./membership/reported-clock.js";
 import { declareGroup, LeaderGauges, meteredDisk, type SuperNodeInstruments, superNodeInstruments } from "./metrics.js";
-import { withRelay } from "./relay/relay-route.js";
+import { withForwarding } from "./forwarding/forward-route.js";
 import { reseed } from "./reseed/reseed.js";
 import { NodeChannels } from "./state/node-channels.js";
 import type { KeyHolder } from "./access/data-key-routes.js";
@@ -206,7 +206,7 @@ class Server {
   readonly #options: ServerOptions;
   readonly #voter: Voter;
   readonly #participant: Participant;
-  /** For the calls that it relays as a follower. */
+  /** For the calls that it forwards as a follower. */
   readonly #dataNodes: NodeChannels;
   readonly #gauges: LeaderGauges;
   readonly #gate = new LeaderGate();
@@ -254,9 +254,9 @@ class Server {
     // A sole leader has just opened its authority. A SuperNode that is still joining has no cluster id yet.
     if (!soleLeader)
       await (voter.clusterId === "" ? security?.openKnown(clock) : security?.open(voter.clusterId, clock));
-    const relay = { link: () => participant.relayLink, memberId: () => voter.state.id };
+    const forwarding = { link: () => participant.forwardingLink, memberId: () => voter.state.id };
     const routes = [
-      ...gate.routes.map((route) => withRelay(route, relay)),
+      ...gate.routes.map((route) => withForwarding(route, forwarding)),
       ...controlRoutes({
         voter,
         participant,

@@ -33,11 +33,11 @@ const idleCheckEveryMs = 1000;
 /** A few redirects are enough, since each one means that the leader changed during the call. */
 const redirectsMax = 5;
 const learnedAddressesMax = 20;
-/** Long enough to turn to a relay. */
+/** Long enough to turn to a follower that forwards. */
 const reachTimeoutMs = 2000;
 
 /** With this header, a caller asks a follower to pass its call on to the leader. */
-export const relayHeader = "quorumfs-relay";
+export const forwardHeader = "quorumfs-relay";
 
 export interface LeaderChannelOptions {
   /** `host:port` of at least one SuperNode. These are never forgotten. */
@@ -65,8 +65,8 @@ export class LeaderChannel implements Channel {
   /** Grows each time the SuperNodes are rebuilt after losing their majority. */
   #generation = 0;
   #leader: FoundLeader;
-  /** The channel whose calls have {@link relayHeader}. */
-  #relay: Channel | undefined;
+  /** The channel whose calls have {@link forwardHeader}. */
+  #forwardingChannel: Channel | undefined;
   #searching: Promise<void> | undefined;
   #check: { readonly everyMs: number; readonly cancel: CancelTimer } | undefined;
 
@@ -77,7 +77,7 @@ export class LeaderChannel implements Channel {
     this.#leader = { address: addresses[0] ?? "", term: "" };
   }
 
-  /** The address of the last known leader, or of the follower that relays to it. */
+  /** The address of the last known leader, or of the follower that forwards to it. */
   get address(): string {
     return this.#leader.address;
   }
@@ -186,7 +186,7 @@ export class LeaderChannel implements Channel {
   close(): void {
     this.#closed.abort();
     this.#check?.cancel();
-    this.#relay?.close();
+    this.#forwardingChannel?.close();
     for (const channel of this.#channels.values()) channel.close();
   }
 
@@ -241,13 +241,13 @@ export class LeaderChannel implements Channel {
   #switchTo(leader: FoundLeader): void {
     // Another address with the same term is the same leader under another name.
     const isNewLeader = leader.address !== this.address && leader.term !== this.#leader.term;
-    const relayOf = ({ address, isRelayed }: FoundLeader) => isRelayed && address;
-    const isNewWay = relayOf(leader) !== relayOf(this.#leader);
+    const followerOf = ({ address, isForwarded }: FoundLeader) => isForwarded && address;
+    const isNewWay = followerOf(leader) !== followerOf(this.#leader);
     this.#leader = leader;
     if (!isNewLeader && !isNewWay) return;
     for (const call of [...this.#calls.keys()]) call.abort();
-    this.#relay?.close();
-    this.#relay = undefined;
+    this.#forwardingChannel?.close();
+    this.#forwardingChannel = undefined;
     for (const [address, channel] of this.#channels) {
       if (address === leader.address) continue;
       // Close the channel, so that the next search connects afresh instead of waiting for a back-off or on a dead
@@ -301,10 +301,10 @@ export class LeaderChannel implements Channel {
 
   #leaderChannel(): Channel {
     const { network, connection } = this.#options;
-    const { address, isRelayed } = this.#leader;
-    if (!isRelayed || this.#closed.signal.aborted) return this.#channelTo(address);
-    const identity = new Map([...connection.identity, [relayHeader, "yes"]]);
-    return (this.#relay ??= network.connect({ ...connection, identity, address }));
+    const { address, isForwarded } = this.#leader;
+    if (!isForwarded || this.#closed.signal.aborted) return this.#channelTo(address);
+    const identity = new Map([...connection.identity, [forwardHeader, "yes"]]);
+    return (this.#forwardingChannel ??= network.connect({ ...connection, identity, address }));
   }
 
   #channelTo(address: string): Channel {

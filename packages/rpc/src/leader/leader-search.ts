@@ -11,14 +11,14 @@ import type { FindLeaderResponse } from "@quorumfs/proto";
 
 /** How long only the likely leader is asked, and so how long it can delay the search. A process that stalls adds to it. */
 const headStartMs = 100;
-/** Leaving a relay ends the calls that go through it, so a slow answer is no reason yet. */
-const relayHeadStartMs = 1000;
+/** Leaving a follower ends the calls that go through it, so a slow answer is no reason yet. */
+const forwardingHeadStartMs = 1000;
 const pollEveryMs = 100;
 /** On overloaded machines, the polls of all callers would hold up the election that they wait for. */
 const pollDelayMsMax = 900;
 /**
- * A follower's offer to relay is taken when it has been made this often while the leader was silent. Unlike a timeout, a
- * count does not run out while this process is paused.
+ * A follower's offer to forward is taken when it has been made this often while the leader was silent. Unlike a
+ * timeout, a count does not run out while this process is paused.
  */
 const offersMin = 10;
 /** Several times as long as a leader failover. */
@@ -29,7 +29,7 @@ export interface FoundLeader {
   /** Identifies the leader's term, whichever address it was reached at. */
   readonly term: string;
   /** Set if `address` is that of a follower, which passes calls on to the leader. */
-  readonly isRelayed?: true;
+  readonly isForwarded?: true;
 }
 
 export interface LeaderSearchOptions {
@@ -42,7 +42,8 @@ export interface LeaderSearchOptions {
 }
 
 /**
- * Polls all SuperNodes until one says that it is the leader, or keeps offering to relay to a leader that does not answer.
+ * Polls all SuperNodes until one says that it is the leader, or keeps offering to forward to a leader that does not
+ * answer.
  *
  * @throws QuorumError `unavailable` at once if none can be reached, and after some seconds if none leads;
  * `permission_denied`
@@ -67,7 +68,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
       const found = leaderIn(answer, address);
       offers = found ? offers + 1 : 0;
       const isInUse = address === likelyLeader.address && found?.term === likelyLeader.term;
-      if (!found?.isRelayed || isInUse || offers >= offersMin) leader = found;
+      if (!found?.isForwarded || isInUse || offers >= offersMin) leader = found;
       if (leader) return end();
       outcomes.set(address, answer instanceof QuorumError ? answer : "follower");
       if (!(answer instanceof QuorumError) && answer.rejoining) rejoining.set(address, answer);
@@ -79,7 +80,7 @@ export async function searchLeader(options: LeaderSearchOptions): Promise<FoundL
 
   options.signal.addEventListener("abort", end);
   const cancelHeadStart = clock.after(
-    likelyLeader.isRelayed ? relayHeadStartMs : headStartMs + Math.min(ongoingGraceMs(clock), pollDelayMsMax),
+    likelyLeader.isForwarded ? forwardingHeadStartMs : headStartMs + Math.min(ongoingGraceMs(clock), pollDelayMsMax),
     pollOthers,
   );
   void poll(likelyLeader.address);
@@ -99,7 +100,7 @@ function leaderIn(answer: FindLeaderResponse | QuorumError, address: string): Fo
   if (answer instanceof QuorumError) return undefined;
   const { leads, term, relayedTerm, superNodes } = answer;
   if (leads) return { address, term: `${superNodes?.generation}.${term}` };
-  return relayedTerm ? { address, term: `${superNodes?.generation}.${relayedTerm}`, isRelayed: true } : undefined;
+  return relayedTerm ? { address, term: `${superNodes?.generation}.${relayedTerm}`, isForwarded: true } : undefined;
 }
 
 function adviceFor(rejoining: ReadonlyMap<string, FindLeaderResponse>): string {

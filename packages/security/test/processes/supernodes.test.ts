@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "@jest/globals";
 import { formatLogin, type Login } from "@quorumfs/client";
 import { type Method, QuorumError, silentLog } from "@quorumfs/core";
 import { AccessServiceService, AdminServiceService } from "@quorumfs/proto";
-import { grpcNetwork, relayHeader } from "@quorumfs/rpc";
+import { grpcNetwork, forwardHeader } from "@quorumfs/rpc";
 import { knownAuthority, proveAccess } from "@quorumfs/security";
 import { buildOnce, buildTimeoutMs, waitUntil } from "@quorumfs/test-support";
 import { runAsUser } from "@quorumfs/test-support/cli";
@@ -30,20 +30,20 @@ async function command(endpoint: string, ...args: readonly string[]): Promise<st
   return ended.stdout.trim();
 }
 
-/** Has a follower relay a request. @returns "done", or the code and the message of the error */
-async function relayed(address: string, who: Login | "plaintext", method: Method<unknown, unknown>): Promise<string> {
+/** Has a follower forward a request. @returns "done", or the code and the message of the error */
+async function forwarded(address: string, who: Login | "plaintext", method: Method<unknown, unknown>): Promise<string> {
   const request = method.requestDeserialize(new Uint8Array(0));
   const login = who === "plaintext" ? undefined : who;
   const tls = login && knownAuthority(login.authority, login.certificate);
   const channel = grpcNetwork({ log: silentLog, tls }).connect({
     address,
     purpose: "control",
-    identity: new Map([[relayHeader, "yes"]]),
+    identity: new Map([[forwardHeader, "yes"]]),
     server: login && { role: "supernode" },
     credentials: login?.key && (() => proveAccess(login.key, "supernode", Date.now())),
   });
   let outcome = "";
-  await waitUntil("the follower relays", async () => {
+  await waitUntil("the follower forwards", async () => {
     outcome = await channel.unary(method, request, { timeoutMs: 10_000 }).then(
       () => "done",
       (thrown: unknown) => `${QuorumError.from(thrown).code}: ${QuorumError.from(thrown).message}`,
@@ -60,22 +60,22 @@ test("a SuperNode cannot join with a DataNode's token or without a token", async
   expect(wrong.stderr).toContain("quorumfs supernode token");
 });
 
-test("with TLS, a SuperNode joins, relays calls, and stays out once it is removed", async () => {
+test("with TLS, a SuperNode joins, forwards calls, and stays out once it is removed", async () => {
   const { admin, login, address } = cluster;
   const token = await command(address, "token");
   await using second = cluster.start("supernode", "second", "--join", token);
   const follower = await ready(second);
   const key = await admin.keys.create("reader", { allow: ["read:files"] });
 
-  // A relayed call has the rights of its caller, not those of the follower.
+  // A forwarded call has the rights of its caller, not those of the follower.
   const [{ listAccessKeys }, { listBuckets }] = [AccessServiceService, AdminServiceService];
-  expect(await relayed(follower, login, listAccessKeys)).toBe("done");
+  expect(await forwarded(follower, login, listAccessKeys)).toBe("done");
   for (const reader of [{ ...login, key }, await admin.security.createCertificate("reader")]) {
-    expect(await relayed(follower, reader, listBuckets)).toBe("done");
-    expect(await relayed(follower, reader, listAccessKeys)).toMatch(/^permission_denied: .*reader/);
+    expect(await forwarded(follower, reader, listBuckets)).toBe("done");
+    expect(await forwarded(follower, reader, listAccessKeys)).toMatch(/^permission_denied: .*reader/);
   }
-  expect(await relayed(follower, { ...login, key: undefined }, listBuckets)).toMatch(/^permission_denied/);
-  expect(await relayed(follower, "plaintext", listBuckets)).toContain("accepts only TLS");
+  expect(await forwarded(follower, { ...login, key: undefined }, listBuckets)).toMatch(/^permission_denied/);
+  expect(await forwarded(follower, "plaintext", listBuckets)).toContain("accepts only TLS");
 
   await command(address, "remove", follower);
   expect(await second.ended).toMatchObject({ code: 0 });

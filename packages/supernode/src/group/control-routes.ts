@@ -12,7 +12,7 @@ import { ControlServiceService, type FindLeaderResponse } from "@quorumfs/proto"
 import { Callers, type KeyLookup } from "@quorumfs/security";
 import type { TlsSetting } from "../authority/tls-setting.js";
 import { ControlStore } from "../cluster/control-store.js";
-import { serveRelay } from "../relay/serve-relay.js";
+import { serveForwarded } from "../forwarding/serve-forwarded.js";
 import type { NodeChannels } from "../state/node-channels.js";
 import { addressesOf } from "./group.js";
 import type { LeaderGate } from "./leader-gate.js";
@@ -66,7 +66,7 @@ export function controlRoutes(options: ControlRoutesOptions): readonly Route[] {
         leads: gate.term?.isFollowed ?? false,
         term: gate.term?.number ?? 0,
         ...(voter.isRejoining && { rejoining: true }),
-        relayedTerm: participant.relayLink?.term,
+        relayedTerm: participant.forwardingLink?.term,
       };
     }),
     unaryRoute(ControlServiceService.controlVote, async (request, call) => {
@@ -75,7 +75,7 @@ export function controlRoutes(options: ControlRoutesOptions): readonly Route[] {
     }),
     duplexRoute(ControlServiceService.relay, (stream, call) => {
       requireSuperNode(call);
-      serveRelay(stream, call, gate.routes);
+      serveForwarded(stream, call, gate.routes);
     }),
     unaryRoute(ControlServiceService.relayToDataNode, async (request, call) => {
       requireSuperNode(call);

@@ -10,7 +10,7 @@ import {
   type Random,
 } from "@quorumfs/core";
 import type { ControlVoteRequest, ControlVoteResponse, Group } from "@quorumfs/proto";
-import { LeaderLink } from "../relay/leader-link.js";
+import { LeaderLink } from "../forwarding/leader-link.js";
 import { ElectionBackOff } from "./election-back-off.js";
 import { campaign } from "./election.js";
 import { memberOf } from "./group.js";
@@ -56,8 +56,8 @@ export class Participant {
   }
 
   /** Undefined unless this SuperNode hears from a leader, and can pass calls on to it. */
-  get relayLink(): LeaderLink | undefined {
-    return this.#watch.hasLeader && this.#link?.canRelay ? this.#link : undefined;
+  get forwardingLink(): LeaderLink | undefined {
+    return this.#watch.hasLeader && this.#link?.canForward ? this.#link : undefined;
   }
 
   /** The term of a SuperNode that has no group. */

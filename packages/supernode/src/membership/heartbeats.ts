@@ -16,7 +16,7 @@ import { type ActivityHistory, isQuiet } from "../activity/activity-history.js";
 import type { ClusterState } from "../cluster/cluster-state.js";
 import type { EventLog } from "../events/event-log.js";
 import { HealthEvents } from "../events/health-events.js";
-import { relayOf } from "../relay/relayed-call.js";
+import { forwarderOf } from "../forwarding/forwarded-call.js";
 import { Claimants, type Original } from "./copies.js";
 import { type HealthChange, Membership, type MembershipTimes } from "./membership.js";
 import type { ReportedClock } from "./reported-clock.js";
@@ -47,7 +47,7 @@ export class Heartbeats {
   readonly #healthEvents: HealthEvents;
   /** The newest stream of each node; only its end counts as a lost connection. */
   readonly #streams = new Map<NodeId, BeatStream>();
-  readonly #relays = new WeakMap<BeatStream, number | undefined>();
+  readonly #forwarders = new WeakMap<BeatStream, number | undefined>();
   /** Nodes that the last leader reported as up, and that have not been heard from since. */
   readonly #presumedUp = new Set<NodeId>();
   readonly #lastBeatAtMs = new Map<NodeId, number>();
@@ -110,10 +110,10 @@ export class Heartbeats {
     };
   }
 
-  /** The member id of the follower that relays the node's heartbeats; undefined if they come directly, or not at all. */
-  relayOf(node: NodeId): number | undefined {
+  /** The member id of the follower that forwards the node's heartbeats; undefined if none does. */
+  forwarderOf(node: NodeId): number | undefined {
     const stream = this.#streams.get(node);
-    return stream && this.#relays.get(stream);
+    return stream && this.#forwarders.get(stream);
   }
 
   isPresumedUp(node: NodeId): boolean {
@@ -134,7 +134,7 @@ export class Heartbeats {
   /** Serves the stream of one node. */
   serve(stream: BeatStream, call: CallContext): void {
     const { state, events, clock, log } = this.#options;
-    this.#relays.set(stream, relayOf(call));
+    this.#forwarders.set(stream, forwarderOf(call));
     let sender: NodeId | undefined;
     let isWritable = true;
     let mayRest = false;

@@ -33,22 +33,22 @@ export interface DataNodesOptions {
   readonly clock: Clock;
   readonly version: string;
   readonly hasTls: boolean;
-  /** The address of the follower that relays a node's heartbeats. The leader calls the node the same way. */
-  readonly relayOf: (node: NodeId) => string | undefined;
+  /** The address of the follower that forwards a node's heartbeats. The leader calls the node the same way. */
+  readonly forwarderOf: (node: NodeId) => string | undefined;
 }
 
 /** The leader's calls to the DataNodes, mostly for state queries. */
 export class DataNodes {
   readonly #state: ClusterState;
   readonly #clock: Clock;
-  readonly #relayOf: DataNodesOptions["relayOf"];
+  readonly #forwarderOf: DataNodesOptions["forwarderOf"];
   readonly #channels: NodeChannels;
   #turn = 0;
 
-  constructor({ state, clock, relayOf, ...options }: DataNodesOptions) {
+  constructor({ state, clock, forwarderOf, ...options }: DataNodesOptions) {
     this.#state = state;
     this.#clock = clock;
-    this.#relayOf = relayOf;
+    this.#forwarderOf = forwarderOf;
     this.#channels = new NodeChannels({ ...options, clusterId: () => state.clusterId });
   }
 
@@ -122,7 +122,7 @@ export class DataNodes {
   }
 
   #channelTo(node: NodeId): Pick<Channel, "unary"> {
-    const follower = this.#relayOf(node);
+    const follower = this.#forwarderOf(node);
     if (follower !== undefined) return this.#channels.through(follower, node);
     return this.#channels.to(this.#state.member(node) ?? { id: node, address: "", certificateId: "" });
   }

@@ -47,8 +47,8 @@ export class NodeChannels {
     );
     return {
       async unary(method, request, options) {
-        const relayed = { node, path: method.path, message: method.requestSerialize(request) };
-        const { message } = await channel.unary(ControlServiceService.relayToDataNode, relayed, options);
+        const forwarded = { node, path: method.path, message: method.requestSerialize(request) };
+        const { message } = await channel.unary(ControlServiceService.relayToDataNode, forwarded, options);
         return method.responseDeserialize(message);
       },
     };

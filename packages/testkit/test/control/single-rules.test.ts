@@ -7,7 +7,7 @@ import { mutantLoader } from "../patched-sources.js";
 
 const rules = [
   {
-    name: "a caller prefers a leader that answers within a second to a follower that offers to relay",
+    name: "a caller prefers a leader that answers within a second to a follower that offers to forward",
     without: { file: "rpc/src/leader/leader-search.ts", find: "offers >= offersMin", replace: "true" },
     async holds({ searchLeader }) {
       const clock = new VirtualClock();
@@ -24,11 +24,11 @@ const rules = [
     },
   },
   {
-    name: "the leader takes relayed calls only from a SuperNode",
+    name: "the leader takes forwarded calls only from a SuperNode",
     without: {
       file: "supernode/src/group/control-routes.ts",
-      find: "requireSuperNode(call);\n      serveRelay",
-      replace: "serveRelay",
+      find: "requireSuperNode(call);\n      serveForwarded",
+      replace: "serveForwarded",
     },
     holds({ controlRoutes }) {
       const options = { voter: {}, gate: { routes: [] }, tlsMode: "optional", clock: new VirtualClock() };
@@ -43,7 +43,11 @@ const rules = [
   },
   {
     name: "a follower without a certificate cannot vouch for its caller's",
-    without: { file: "supernode/src/relay/relayed-call.ts", find: "carrier.proved && proved", replace: "proved" },
+    without: {
+      file: "supernode/src/forwarding/forwarded-call.ts",
+      find: "carrier.proved && proved",
+      replace: "proved",
+    },
     holds: ({ contextOf }) => contextOf({ headers: new Map(), handshake: { name: "" } }, {}).proved === undefined,
   },
   {

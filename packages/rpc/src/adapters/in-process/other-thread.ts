@@ -9,7 +9,7 @@ import { bulkPaths } from "../bulk/bulk-stream.js";
 import { keepAliveMs } from "../limits.js";
 import { Call, closedError, type EndCodec } from "./call.js";
 import { type LocalServer, localServers, type Opening, ownServers, serverWatchers } from "./endpoints.js";
-import { relayed, ThreadLink } from "./thread-link.js";
+import { rawBytes, ThreadLink } from "./thread-link.js";
 
 type FromCaller =
   | { readonly kind: "open"; readonly call: number; readonly server: string; readonly opening: Opening }
@@ -51,7 +51,7 @@ export function serveOtherThread(port: MessagePort): void {
   const servers = new Map<string, LocalServer>();
   const calls = new Map<number, Call>();
   const open = (call: number, server: string, opening: Opening): void => {
-    const opened = servers.get(server)?.open(opening, relayed, () => calls.delete(call) && link.detach(call));
+    const opened = servers.get(server)?.open(opening, rawBytes, () => calls.delete(call) && link.detach(call));
     if (!opened) return link.tell({ kind: "over", call, error: unavailable("the server has closed", false) });
     calls.set(call, opened);
     link.attach(call, opened.caller);
@@ -153,7 +153,7 @@ class OtherThread {
     const opened = new Call({
       path,
       caller,
-      server: relayed,
+      server: rawBytes,
       errorOf: (thrown) => QuorumError.from(thrown),
       onOver: () => {
         if (this.#calls.delete(call)) this.#link.tell({ kind: "cancel", call });

@@ -13,7 +13,7 @@ const windowBytes = 2 * bulkFragmentBytesMax;
 const messageBytes = 256;
 
 /** For the end of a call that is attached to a link: the other thread encodes and decodes. */
-export const relayed: EndCodec = { encode: (bytes) => bytes as Uint8Array, decode: (bytes) => bytes };
+export const rawBytes: EndCodec = { encode: (bytes) => bytes as Uint8Array, decode: (bytes) => bytes };
 
 type Frame<Control> =
   /** `data` is the encoded message, or with `fields` the content of one that was handed over. */

@@ -152,13 +152,13 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     /without a reason/,
   ],
   [
-    "a follower relays to the leader",
-    patch("group/control-routes.ts", "participant.relayLink?.term", "undefined"),
+    "a follower forwards to the leader",
+    patch("group/control-routes.ts", "participant.forwardingLink?.term", "undefined"),
     "cutLink",
     /deleted behind the cut link/,
   ],
   [
-    "a caller that turns to a relay ends its direct calls",
+    "a caller that turns to a follower ends its direct calls",
     [{ file: "rpc/src/leader/leader-channel.ts", find: "!isNewLeader && !isNewWay", replace: "!isNewLeader" }],
     "cutLink",
     /deleted behind the cut link/,
@@ -176,8 +176,8 @@ export const mutants: readonly (readonly [string, SourcePatch[], ScenarioName, R
     /could not settle its votes/,
   ],
   [
-    "a relayed change whose answer is lost is not repeated",
-    patch("relay/relay-route.ts", 'new QuorumError({ code: "unknown_outcome", message })', "notLeader()"),
+    "a forwarded change whose answer is lost is not repeated",
+    patch("forwarding/forward-route.ts", 'new QuorumError({ code: "unknown_outcome", message })', "notLeader()"),
     "lostAnswer",
     /ended as precondition_failed/,
   ],

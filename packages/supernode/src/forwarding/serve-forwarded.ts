@@ -1,4 +1,4 @@
-/** The leader's end of a relayed call. It runs the route that a direct call would, with all its checks. */
+/** The leader's end of a forwarded call. It runs the route that a direct call would, with all its checks. */
 import {
   type CallContext,
   invalidArgument,
@@ -9,11 +9,11 @@ import {
   type ServedDuplex,
 } from "@quorumfs/core";
 import type { RelayRequest, RelayResponse } from "@quorumfs/proto";
-import { contextOf } from "./relayed-call.js";
+import { contextOf } from "./forwarded-call.js";
 
-type RelayStream = ServedDuplex<RelayResponse, RelayRequest>;
+type ForwardedStream = ServedDuplex<RelayResponse, RelayRequest>;
 
-export function serveRelay(stream: RelayStream, carrier: CallContext, routes: readonly Route[]): void {
+export function serveForwarded(stream: ForwardedStream, carrier: CallContext, routes: readonly Route[]): void {
   let receive = ({ call }: RelayRequest): void => {
     receive = noop;
     stream.write({ message: new Uint8Array(0) });
@@ -56,7 +56,7 @@ function decodeRequest({ method }: Route, message: Uint8Array): unknown {
 async function answer(
   route: Exclude<Route, { kind: "duplex" }>,
   request: unknown,
-  { stream, context }: { readonly stream: RelayStream; readonly context: CallContext },
+  { stream, context }: { readonly stream: ForwardedStream; readonly context: CallContext },
 ): Promise<void> {
   const write = (response: unknown) => stream.write({ message: route.method.responseSerialize(response) });
   if (route.kind === "unary") return void write(await route.handle(request, context));
@@ -68,7 +68,7 @@ async function answer(
   }
 }
 
-function unwrapped(stream: RelayStream, { method }: Route): Omit<ServedDuplex<unknown, unknown>, "onMessage"> {
+function unwrapped(stream: ForwardedStream, { method }: Route): Omit<ServedDuplex<unknown, unknown>, "onMessage"> {
   return {
     write: (response, onSent) => stream.write({ message: method.responseSerialize(response) }, onSent),
     end: () => stream.end(),

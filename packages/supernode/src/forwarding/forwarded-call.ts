@@ -1,16 +1,16 @@
-/** The wire form of a call that one SuperNode passes on to another (PROTOCOL.md, "Relays"). */
+/** The wire form of a call that one SuperNode passes on to another (PROTOCOL.md, "Forwarding"). */
 import { type CallContext, type CertificateName, formatCertificateName, parseCertificateName } from "@quorumfs/core";
 import type { RelayedCall } from "@quorumfs/proto";
-import { relayHeader } from "@quorumfs/rpc";
+import { forwardHeader } from "@quorumfs/rpc";
 
-/** @param follower the member id of the SuperNode that relays */
+/** @param follower the member id of the SuperNode that forwards */
 export function describeCall(path: string, { peer, identity, proved }: CallContext, follower: number): RelayedCall {
   const uriOf = (name: CertificateName | undefined) => (name ? formatCertificateName(name) : "");
   const untimely = proved?.untimely && { ...proved.untimely, name: uriOf(proved.untimely.name) };
   return {
     path,
     peer,
-    headers: new Map([...identity, [relayHeader, String(follower)]]),
+    headers: new Map([...identity, [forwardHeader, String(follower)]]),
     handshake: proved && { ...proved, name: uriOf(proved.name), untimely },
   };
 }
@@ -26,7 +26,7 @@ export function contextOf({ peer, headers, handshake }: RelayedCall, carrier: Ca
   return { peer, identity: headers, proved: carrier.proved && proved, signal: carrier.signal };
 }
 
-/** The member id of the follower that has relayed a call; undefined for a direct one. */
-export function relayOf({ identity }: CallContext): number | undefined {
-  return Number(identity.get(relayHeader)) || undefined;
+/** The member id of the follower that has forwarded a call; undefined for a direct one. */
+export function forwarderOf({ identity }: CallContext): number | undefined {
+  return Number(identity.get(forwardHeader)) || undefined;
 }

@@ -1,6 +1,6 @@
 /**
  * A follower's own connection to its leader, for one term. Heartbeats show only that the leader can call the follower,
- * so the follower checks the other direction, on the connection that also carries the calls that it relays.
+ * so the follower checks the other direction, on the connection that also carries the calls that it forwards.
  */
 import {
   afterListening,
@@ -51,7 +51,7 @@ export class LeaderLink {
   readonly #channels: { readonly channel: Channel; calls: number }[] = [];
   #checkAtMs: number;
   #failedChecks = 0;
-  #canRelay = false;
+  #canForward = false;
 
   constructor(options: LeaderLinkOptions) {
     this.#options = options;
@@ -61,8 +61,8 @@ export class LeaderLink {
   }
 
   /** Whether the leader has accepted the last check. */
-  get canRelay(): boolean {
-    return this.#canRelay;
+  get canForward(): boolean {
+    return this.#canForward;
   }
 
   /** Whether the leader keeps sending heartbeats, but cannot be called. */
@@ -93,7 +93,7 @@ export class LeaderLink {
     return { stream, responses };
   }
 
-  /** Ends the relayed calls. */
+  /** Ends the forwarded calls. */
   close(): void {
     for (const { channel } of this.#channels) channel.close();
   }
@@ -106,7 +106,7 @@ export class LeaderLink {
       (thrown: unknown) => QuorumError.from(thrown),
     );
     const hasFailed = error?.code === "unavailable";
-    this.#canRelay = error === undefined;
+    this.#canForward = error === undefined;
     this.#failedChecks = hasFailed ? this.#failedChecks + 1 : 0;
     this.#checkAtMs = clock.nowMs() + (hasFailed ? recheckMs : checkEveryMs);
     if (hasFailed && this.#failedChecks === failedChecksMax)

@@ -1,23 +1,23 @@
-/** A follower's end of a relayed call. It decides nothing: only the leader knows who may do what. */
+/** A follower's end of a forwarded call. It decides nothing: only the leader knows who may do what. */
 import { type CallContext, type Method, Notifier, QuorumError, type Route, type ServedDuplex } from "@quorumfs/core";
-import { relayHeader } from "@quorumfs/rpc";
+import { forwardHeader } from "@quorumfs/rpc";
 import { notLeader } from "../group/term.js";
 import type { AcceptedCall, LeaderLink } from "./leader-link.js";
-import { describeCall } from "./relayed-call.js";
+import { describeCall } from "./forwarded-call.js";
 
 type AnyMethod = Method<unknown, unknown>;
 
-export interface RelayOptions {
-  /** Undefined unless this SuperNode follows a leader that it can relay to. */
+export interface ForwardingOptions {
+  /** Undefined unless this SuperNode follows a leader that it can forward to. */
   readonly link: () => LeaderLink | undefined;
   readonly memberId: () => number;
 }
 
 /** Makes one of the leader's routes pass on the calls that ask for it. Others are sent to look for the leader. */
-export function withRelay(route: Route, options: RelayOptions): Route {
+export function withForwarding(route: Route, options: ForwardingOptions): Route {
   const { method } = route;
   const open = (call: CallContext): Promise<AcceptedCall> | undefined =>
-    (call.identity.has(relayHeader) ? options.link() : undefined)
+    (call.identity.has(forwardHeader) ? options.link() : undefined)
       ?.open(describeCall(method.path, call, options.memberId()), call.signal)
       .catch(() => Promise.reject(notLeader()));
   switch (route.kind) {
@@ -25,14 +25,14 @@ export function withRelay(route: Route, options: RelayOptions): Route {
       return {
         ...route,
         handle: (request: unknown, call: CallContext) =>
-          open(call)?.then((accepted) => relayUnary(accepted, method, request)) ?? route.handle(request, call),
+          open(call)?.then((accepted) => forwardUnary(accepted, method, request)) ?? route.handle(request, call),
       };
     case "serverStream":
       return {
         ...route,
         async *handle(request: unknown, call: CallContext) {
           const opening = open(call);
-          yield* opening ? relayStream(await opening, method, request) : route.handle(request, call);
+          yield* opening ? forwardStream(await opening, method, request) : route.handle(request, call);
         },
       };
     case "duplex":
@@ -41,7 +41,7 @@ export function withRelay(route: Route, options: RelayOptions): Route {
         handle: (stream: ServedDuplex<unknown, unknown>, call: CallContext) => {
           const opening = open(call);
           if (!opening) return route.handle(stream, call);
-          relayDuplex(opening, method, { stream, call }).then(
+          forwardDuplex(opening, method, { stream, call }).then(
             () => stream.end(),
             (thrown: unknown) => stream.fail(isLeadersAnswer(thrown) ? thrown : notLeader()),
           );
@@ -50,7 +50,7 @@ export function withRelay(route: Route, options: RelayOptions): Route {
   }
 }
 
-async function relayUnary(accepted: AcceptedCall, method: AnyMethod, request: unknown): Promise<unknown> {
+async function forwardUnary(accepted: AcceptedCall, method: AnyMethod, request: unknown): Promise<unknown> {
   send(accepted, method, request);
   accepted.stream.end();
   let response: unknown;
@@ -64,7 +64,7 @@ async function relayUnary(accepted: AcceptedCall, method: AnyMethod, request: un
   throw new QuorumError({ code: "unknown_outcome", message });
 }
 
-async function* relayStream(accepted: AcceptedCall, method: AnyMethod, request: unknown): AsyncGenerator<unknown> {
+async function* forwardStream(accepted: AcceptedCall, method: AnyMethod, request: unknown): AsyncGenerator<unknown> {
   send(accepted, method, request);
   accepted.stream.end();
   try {
@@ -74,7 +74,7 @@ async function* relayStream(accepted: AcceptedCall, method: AnyMethod, request: 
   }
 }
 
-async function relayDuplex(
+async function forwardDuplex(
   opening: Promise<AcceptedCall>,
   method: AnyMethod,
   { stream, call }: { readonly stream: ServedDuplex<unknown, unknown>; readonly call: CallContext },
