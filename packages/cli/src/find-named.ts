@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { notFound } from "@quorumfs/core";
 
 type Kind = "policy" | "group" | "role";
 
@@ -10,6 +10,5 @@ export function findNamed<Item extends { readonly name: string }>(
 ): Item {
   const item = items.find((candidate) => candidate.name === name);
   if (item) return item;
-  const message = `there is no ${kind} ${JSON.stringify(name)}; \`quorumfs ${kind} list\` shows all`;
-  throw new QuorumError({ code: "not_found", message });
+  throw notFound(`there is no ${kind} ${JSON.stringify(name)}; \`quorumfs ${kind} list\` shows all`);
 }

@@ -1,7 +1,7 @@
 /** Logins that give a session of a role: through a provider's page, or with a token from a file. */
 import { resolve } from "node:path";
 import { type Login, type SignOn, signOn } from "@quorumfs/client";
-import { denied, invalidArgument, pause, QuorumError } from "@quorumfs/core";
+import { denied, invalidArgument, notFound, pause, QuorumError } from "@quorumfs/core";
 import { fetchAuthorities, fingerprintOf, firstAnswer } from "@quorumfs/security";
 import { loginAt } from "./adapters/logins.js";
 import { readText } from "./adapters/read-text.js";
@@ -58,8 +58,7 @@ async function onlyRole(cluster: SignOn): Promise<string> {
   const roles = await cluster.roles();
   if (roles.length > 1) throw invalidArgument(`choose a role with --role: ${roles.join(", ")}`);
   if (roles[0] !== undefined) return roles[0];
-  const message = "this cluster has no single sign-on; an operator sets it up with `quorumfs role create --login`";
-  throw new QuorumError({ code: "not_found", message });
+  throw notFound("this cluster has no single sign-on; an operator sets it up with `quorumfs role create --login`");
 }
 
 /** Ends with the ticket, which the SuperNode refuses after ten minutes. */

@@ -1,5 +1,5 @@
 /** Keeps the session of a login from running out. */
-import { type CancelTimer, type Clock, type Log, type Network, QuorumError } from "@quorumfs/core";
+import { type CancelTimer, type Clock, denied, type Log, type Network, QuorumError, unavailable } from "@quorumfs/core";
 import { decodeText, readSmallFile } from "@quorumfs/platform";
 import type { Login } from "@quorumfs/security";
 import { signOn } from "./sign-on.js";
@@ -86,8 +86,7 @@ export class RenewedLogin {
         newest?.clusterId === own.clusterId &&
         newest.session?.role === own.session?.role &&
         newest.session?.person === own.session?.person;
-      if (newest && !isSame)
-        throw new QuorumError({ code: "permission_denied", message: "another login has replaced this one" });
+      if (newest && !isSame) throw denied("another login has replaced this one");
       const login = newest ?? own;
       const { role = "", ticket = "", tokenFile } = login.session ?? {};
       if (!this.#isDue(login)) return login;
@@ -95,8 +94,7 @@ export class RenewedLogin {
       const next = await (tokenFile
         ? cluster.exchange(role, decodeText(await readSmallFile(tokenFile), tokenFile))
         : cluster.finish({ role, ticket }));
-      if (typeof next === "string" || !next.session)
-        throw new QuorumError({ code: "unavailable", message: "the provider has not renewed the login" });
+      if (typeof next === "string" || !next.session) throw unavailable("the provider has not renewed the login");
       return { ...next, session: { ...next.session, tokenFile } };
     });
   }

@@ -11,7 +11,7 @@ export {
 export { conditionFailed, type FailedCondition } from "./errors/condition-failed.js";
 export { ignore } from "./errors/ignore.js";
 export { invalidArgument } from "./errors/invalid-argument.js";
-export { denied, refused, unavailable } from "./errors/refusals.js";
+export { corrupt, denied, notFound, refused, unavailable } from "./errors/refusals.js";
 export { succeeds, unlessThrown } from "./errors/unless-thrown.js";
 export { isDataNodeTooOld, isReleaseTooOld, ownClusterVersion, tooOldError } from "./cluster-version.js";
 export { bucketId, type BucketId, nodeId, type NodeId, type PartitionId } from "./ids.js";

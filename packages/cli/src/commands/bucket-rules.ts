@@ -1,6 +1,6 @@
 /** What `lifecycle` and `notify` share: both edit a list of rules with ids in a bucket's settings. */
 import type { BucketSettings } from "@quorumfs/client";
-import { invalidArgument, QuorumError, storedBucketRules, writtenBucketRules } from "@quorumfs/core";
+import { invalidArgument, notFound, storedBucketRules, writtenBucketRules } from "@quorumfs/core";
 import { type Command, command } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 
@@ -53,8 +53,7 @@ export function removeRules(options: {
       await changeRules(context, { bucket, kind }, (rules) => {
         const unknownId = ids.find((id) => !rules.some((rule) => rule.id === id));
         if (unknownId === undefined) return all ? [] : rules.filter(({ id }) => !ids.includes(id));
-        const message = `bucket ${bucket} has no rule ${JSON.stringify(unknownId)}`;
-        throw new QuorumError({ code: "not_found", message });
+        throw notFound(`bucket ${bucket} has no rule ${JSON.stringify(unknownId)}`);
       });
       await show(context, bucket);
     },

@@ -1,4 +1,4 @@
-import { byMachine, QuorumError, refused } from "@quorumfs/core";
+import { byMachine, notFound, refused } from "@quorumfs/core";
 import type { NodeChange, NodeInfo } from "@quorumfs/client";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
@@ -220,10 +220,7 @@ function checkNodes(changes: readonly NodeChange[], nodes: readonly NodeInfo[]):
   const find = (id: number): NodeInfo => {
     const match = nodes.find((node) => node.id === id);
     if (match) return match;
-    throw new QuorumError({
-      code: "not_found",
-      message: `there is no DataNode ${id}; the cluster has ${nodes.map((node) => node.id).join(", ")}`,
-    });
+    throw notFound(`there is no DataNode ${id}; the cluster has ${nodes.map((node) => node.id).join(", ")}`);
   };
   for (const { node, role, replacedBy } of changes) {
     const { state } = find(node);

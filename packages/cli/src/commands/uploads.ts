@@ -1,5 +1,5 @@
 import type { AbortedUpload, UnfinishedUpload } from "@quorumfs/client";
-import { formatBytes, invalidArgument, nameNodes, type NodeFailure, QuorumError } from "@quorumfs/core";
+import { formatBytes, invalidArgument, nameNodes, type NodeFailure, notFound, unavailable } from "@quorumfs/core";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
 import { parseCutOff } from "../options/moment.js";
@@ -80,7 +80,7 @@ const abort = command({
     await rows.end();
     await reportUnreachable(context, unreachable);
     if (selectedUploads.length === 0 && !recursive) {
-      throw new QuorumError({ code: "not_found", message: `${remote} has no such unfinished upload` });
+      throw notFound(`${remote} has no such unfinished upload`);
     }
   },
 });
@@ -132,9 +132,8 @@ function abortedLine({ name, uploadId, freedBytes, keptBytes }: AbortedRow): str
 /** Reports each unreachable node once, and ends the command as a partial success. */
 async function reportUnreachable(context: Context, unreachable: readonly NodeFailure[]): Promise<void> {
   const known = (await context.cluster()).layout.knownNodes();
-  const errors = [...new Map(unreachable.map(({ node, reason }) => [node, reason]))].map(
-    ([node, reason]) =>
-      new QuorumError({ code: "unavailable", message: `${nameNodes(known, node)} was left out: ${reason}` }),
+  const errors = [...new Map(unreachable.map(({ node, reason }) => [node, reason]))].map(([node, reason]) =>
+    unavailable(`${nameNodes(known, node)} was left out: ${reason}`),
   );
   for (const error of errors) context.printer.problem(error);
   const [first] = errors;

@@ -8,7 +8,7 @@ import {
   type ReplicationStatus,
   s3CredentialsOf,
 } from "@quorumfs/connectors";
-import { durationText, formatBytes, invalidArgument, QuorumError } from "@quorumfs/core";
+import { durationText, formatBytes, invalidArgument, notFound, QuorumError, refused } from "@quorumfs/core";
 import type { Context } from "../context.js";
 import { parseInterval } from "../options/moment.js";
 import { reporterOf } from "../output/reporter.js";
@@ -117,7 +117,7 @@ function withAdvice(cause: QuorumError, advice: string): QuorumError {
 
 function divergedError(advice: string): QuorumError {
   const message = `some files in the target were kept, because no change in the source explains why they differ; -v names them. ${advice}`;
-  return new QuorumError({ code: "precondition_failed", message });
+  return refused(message);
 }
 
 function defaultStatePath({ environment: { XDG_STATE_HOME, HOME } }: Context, route: string): string {
@@ -133,11 +133,7 @@ function defaultStatePath({ environment: { XDG_STATE_HOME, HOME } }: Context, ro
 
 async function showStatus({ clock, printer }: Context, stateFile: ReplicationFile): Promise<void> {
   const checkpoint = await stateFile.read();
-  if (!checkpoint)
-    throw new QuorumError({
-      code: "not_found",
-      message: `this replication has not run yet: ${stateFile.path} does not exist`,
-    });
+  if (!checkpoint) throw notFound(`this replication has not run yet: ${stateFile.path} does not exist`);
   const lagSeconds = Math.max(0, clock.wallMs() - completeUntilMs(checkpoint)) / 1000;
   const kept = checkpoint.kept?.length ?? 0;
   const status = {

@@ -1,14 +1,7 @@
 /** Parses, validates and lists the two sides of `sync` and `diff`. Each is a local directory or a prefix. */
 import { join } from "node:path";
 import type { FileInfo } from "@quorumfs/client";
-import {
-  gapError,
-  invalidArgument,
-  ListingGaps,
-  plaintextSizeOf,
-  QuorumError,
-  withPlaintextSize,
-} from "@quorumfs/core";
+import { gapError, invalidArgument, ListingGaps, notFound, plaintextSizeOf, withPlaintextSize } from "@quorumfs/core";
 import { isDirectory, statOf } from "../adapters/find-local.js";
 import { walkLocal } from "../adapters/local-tree.js";
 import { type Context, operationOptions } from "../context.js";
@@ -72,7 +65,7 @@ async function requireDirectory(root: string, role: string): Promise<void> {
   if (await isDirectory(root)) return;
   if (await statOf(root))
     throw invalidArgument(`the ${role} ${root} is not a directory; for a single file, use put or get`);
-  throw new QuorumError({ code: "not_found", message: `the ${role} ${root} does not exist` });
+  throw notFound(`the ${role} ${root} does not exist`);
 }
 
 /** Rejects a remote operand that is also the name of a local directory, since the user may have meant that. */

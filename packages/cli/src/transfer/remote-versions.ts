@@ -1,6 +1,6 @@
 /** Finds the versions that an argument refers to. Unlike `remote-files.ts`, this also finds deleted files. */
 import type { ListOptions, VersionEntry, VersionInfo } from "@quorumfs/client";
-import { invalidArgument, parseFileName, QuorumError } from "@quorumfs/core";
+import { invalidArgument, notFound, parseFileName, type QuorumError } from "@quorumfs/core";
 import { type Context, operationOptions } from "../context.js";
 import type { VersionChoice } from "../options/version-options.js";
 import { directoryOf, findRemote, noFilesFound, type RemoteFile, type Selection, splitRemote } from "./remote-files.js";
@@ -105,8 +105,4 @@ export async function* findAllVersions(context: Context, selection: Selection): 
 
 export function noVersionAtThatTime({ argument }: Selection): QuorumError {
   return notFound(`${argument} has no version that was current at that time`);
-}
-
-function notFound(message: string): QuorumError {
-  return new QuorumError({ code: "not_found", message });
 }

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { partsEtagPrefixBytes, QuorumError, type Random } from "@quorumfs/core";
+import { corrupt, partsEtagPrefixBytes, type Random } from "@quorumfs/core";
 import type { FileInfo } from "../model/file.js";
 
 export function sha256(bytes: Uint8Array): Uint8Array {
@@ -13,10 +13,7 @@ export function sha256(bytes: Uint8Array): Uint8Array {
  */
 export function verifiedContent(file: FileInfo, content: Uint8Array): Uint8Array {
   if (content.length !== file.size || hash("sha256", content, "hex") !== file.etag) {
-    throw new QuorumError({
-      code: "corrupt",
-      message: `the content of ${file.name} that was received does not match its SHA-256`,
-    });
+    throw corrupt(`the content of ${file.name} that was received does not match its SHA-256`);
   }
   // Copy it: the content is a view into a batch of up to a megabyte, which it would otherwise keep alive.
   return Uint8Array.prototype.slice.call(content);

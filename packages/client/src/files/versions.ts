@@ -3,6 +3,7 @@ import {
   checkBucketName,
   checkPrefix,
   invalidArgument,
+  notFound,
   parseFileName,
   parseVersionId,
   QuorumError,
@@ -82,10 +83,7 @@ export class Versions {
     const timeMs = checkTime(asOf).getTime();
     const version = await this.#findNewest(name, options, ({ modifiedAt }) => modifiedAt.getTime() <= timeMs);
     if (version && !version.isDeleteMarker) return { ...options, versionId: version.versionId, asOf: undefined };
-    throw new QuorumError({
-      code: "not_found",
-      message: `${name} has no version that was current at ${asOf.toISOString()}`,
-    });
+    throw notFound(`${name} has no version that was current at ${asOf.toISOString()}`);
   }
 
   async purge(name: string, options: DeleteOptions): Promise<DeleteResult> {
@@ -107,7 +105,7 @@ export class Versions {
   async undelete(name: string, options: OperationOptions): Promise<PutResult> {
     await this.#calls.snapshotNames.requireWritable(name);
     const version = await this.#findNewest(name, options, ({ isDeleteMarker }) => !isDeleteMarker);
-    if (!version) throw new QuorumError({ code: "not_found", message: `${name} has no version to restore` });
+    if (!version) throw notFound(`${name} has no version to restore`);
     if (!version.isLatest)
       return await this.restore(name, { ...options, versionId: version.versionId, ifAbsent: true });
     const details = { currentVersion: version.version };

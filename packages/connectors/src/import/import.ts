@@ -9,8 +9,10 @@ import {
   countText,
   invalidArgument,
   noop,
+  notFound,
   QuorumError,
   type Random,
+  refused,
 } from "@quorumfs/core";
 import { obstacleToOrigins } from "../backup/restore-origins.js";
 import { Retries } from "../replicate/retries.js";
@@ -126,8 +128,7 @@ export class Import {
     const { accounts, cluster, call, onEvent } = this.#options;
     const obstacle = await obstacleToOrigins(cluster, call);
     if (obstacle !== undefined) {
-      const message = `an import must keep the times and ids of versions, but ${obstacle}`;
-      throw new QuorumError({ code: "precondition_failed", message });
+      throw refused(`an import must keep the times and ids of versions, but ${obstacle}`);
     }
     if (this.#keys) await requireKeyOfGateways(this.#keys);
     const selection = await this.#select(this.#settings(accounts));
@@ -223,8 +224,7 @@ export class Import {
 
   #requireKeysForAutoEncryption(): void {
     const { kms, cluster } = this.#options;
-    if (!kms && cluster.buckets.autoEncryption().isOn)
-      throw new QuorumError({ code: "precondition_failed", message: autoEncryptionMessage });
+    if (!kms && cluster.buckets.autoEncryption().isOn) throw refused(autoEncryptionMessage);
   }
 
   #settings(accounts: boolean): SettingsImport {
@@ -280,8 +280,7 @@ export class Import {
     if (listed.some(({ name, createdMs }) => createdMs !== undefined && createdMs === ownCreatedMs.get(name)))
       throw invalidArgument(`${source.endpoint.origin} is a gateway of this cluster; give the URL of the other store`);
     const unknown = wanted.find((name) => !listed.some((bucket) => bucket.name === name));
-    if (unknown !== undefined)
-      throw new QuorumError({ code: "not_found", message: `${source.endpoint.origin} has no bucket ${unknown}` });
+    if (unknown !== undefined) throw notFound(`${source.endpoint.origin} has no bucket ${unknown}`);
     const asked = wanted.length > 0 ? [...new Set(wanted)] : listed.map(({ name }) => name);
     const plan = await settings.plan(asked);
     return { plan, listed, asked, names: plan.buckets.map(({ name }) => name) };

@@ -13,8 +13,9 @@ import {
   type KeyVersion,
   keyVersionOf,
   keyVersionText,
-  QuorumError,
+  notFound,
   type RecordedVersion,
+  refused,
 } from "@quorumfs/core";
 
 export interface KeyVersionCount extends KeyVersion {
@@ -88,8 +89,7 @@ export async function keyStatus(
 export async function forgetKey(record: KeyRecord, lost: KeyVersion): Promise<void> {
   const holder = (await freshlyReportedKeys(record.options))?.find((one) => one.isUp && holdsVersion(one, lost));
   if (holder) {
-    const message = `${keyVersionText(lost)} is not lost: the gateway at ${holder.address} holds it`;
-    throw new QuorumError({ code: "precondition_failed", message });
+    throw refused(`${keyVersionText(lost)} is not lost: the gateway at ${holder.address} holds it`);
   }
   await changeVersion(record, lost, (known) => ({ ...known, state: "lost", retiringBy: undefined }));
   await record.awaitReaders();
@@ -108,7 +108,6 @@ async function changeVersion(
   await record.update((keys) => {
     const known = findVersion(keys.versions, wanted);
     if (known) return withVersion(keys, change(known));
-    const message = `the cluster knows no ${keyVersionText(wanted)}; see quorumfs kms status`;
-    throw new QuorumError({ code: "not_found", message });
+    throw notFound(`the cluster knows no ${keyVersionText(wanted)}; see quorumfs kms status`);
   });
 }

@@ -3,6 +3,7 @@ import {
   type ByteSource,
   type Clock,
   type CopyJudgement,
+  corrupt,
   ignore,
   isContentHash,
   type ListingGaps,
@@ -155,8 +156,7 @@ async function transfer(sides: CheckedSides, task: Task, replacing: TargetFile |
   const copy = await target.stat(task.path);
   if (copy) sides.downtimes.noteOwn(copy);
   const defect = await defectOf(sides, task.path, { copy, file });
-  if (!copy || defect !== undefined)
-    throw new QuorumError({ code: "corrupt", message: `the target accepted the file, but ${defect}` });
+  if (!copy || defect !== undefined) throw corrupt(`the target accepted the file, but ${defect}`);
   if (sides.readsBack && !task.isListed) await requireListed(target, task.path);
   await requireWhole(sides, task.path, { copy, file });
   return { action: "copied", bytes: file.size };
@@ -234,10 +234,9 @@ async function hasSameContent({ source, target }: Sides, path: string, file: Tar
 
 async function requireListed(target: Target, path: string): Promise<void> {
   if (await target.isListed(path)) return;
-  throw new QuorumError({
-    code: "corrupt",
-    message: "the target has the file but does not list it, so a restore would miss it; another name may be hiding it",
-  });
+  throw corrupt(
+    "the target has the file but does not list it, so a restore would miss it; another name may be hiding it",
+  );
 }
 
 async function abandonUpload(target: Target, task: Task): Promise<void> {

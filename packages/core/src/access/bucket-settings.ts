@@ -7,7 +7,7 @@ import { checkLifecycleRules, type LifecycleRule } from "../bucket-rules/lifecyc
 import { checkNotificationRules, type NotificationRule } from "../bucket-rules/notifications.js";
 import { checkSnapshotSchedule, type SnapshotSchedule } from "../bucket-rules/snapshot-schedule.js";
 import { checkWebsite, type WebsiteSettings } from "../bucket-rules/website.js";
-import { QuorumError } from "../errors.js";
+import { denied } from "../errors/refusals.js";
 import { utf8Length } from "../file/utf8.js";
 import { type Action, actionNeeds } from "../policy/actions.js";
 import { everyPath, type Grant, isPublicGrant, type PolicyAction } from "../policy/grants.js";
@@ -296,8 +296,7 @@ export function changeSettings(before: BucketSettings, change: BucketSettingsCha
   const block = after.publicAccessBlock;
   const isPolicyBlocked = block?.blockPublicPolicy && change.policy && isPolicyPublic(change.policy, bucket);
   if (isPolicyBlocked || (block?.blockPublicAcls && change.acl)) {
-    const message = `the public access block of bucket ${bucket} forbids a public ${isPolicyBlocked ? "policy" : "ACL"}`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(`the public access block of bucket ${bucket} forbids a public ${isPolicyBlocked ? "policy" : "ACL"}`);
   }
   return after;
 }

@@ -14,3 +14,12 @@ export function denied(message: string): QuorumError {
 export function unavailable(message: string): QuorumError {
   return new QuorumError({ code: "unavailable", message });
 }
+
+export function notFound(message: string): QuorumError {
+  return new QuorumError({ code: "not_found", message });
+}
+
+/** The error for data that is damaged, or is not what it should be. */
+export function corrupt(message: string): QuorumError {
+  return new QuorumError({ code: "corrupt", message });
+}

@@ -1,6 +1,6 @@
 /** A bucket's versioning and Object Lock settings, and the changes that they allow. The rules are those of S3. */
-import { QuorumError } from "../errors.js";
 import { invalidArgument } from "../errors/invalid-argument.js";
+import { refused } from "../errors/refusals.js";
 
 /**
  * While versioning is `suspended`, existing versions stay, but a write replaces the file's null version instead of
@@ -59,8 +59,7 @@ export function checkObjectLock(lock: unknown): void {
 /** @throws QuorumError `precondition_failed` */
 export function checkVersioningChange(change: { bucket: string; before: Versioned; after: Versioned }): void {
   const { bucket, before, after } = change;
-  const refuse = (reason: string) =>
-    new QuorumError({ code: "precondition_failed", message: `bucket ${bucket} ${reason}` });
+  const refuse = (reason: string) => refused(`bucket ${bucket} ${reason}`);
   if (before.objectLock && !after.objectLock) throw refuse("has Object Lock, which cannot be turned off");
   if (before.objectLock && after.versioning !== "enabled") throw refuse("has Object Lock, so versioning must stay on");
   if (after.objectLock && after.versioning !== "enabled") throw refuse("needs versioning on for Object Lock");

@@ -1,4 +1,4 @@
-import { bucketId, QuorumError, type Route, unaryRoute, unavailable } from "@quorumfs/core";
+import { bucketId, notFound, type Route, unaryRoute, unavailable } from "@quorumfs/core";
 import { AdminServiceService } from "@quorumfs/proto";
 import type { ClusterStore } from "./cluster-store.js";
 import type { BucketView, ClusterView } from "./cluster-view.js";
@@ -12,7 +12,7 @@ export class Buckets {
     const { view } = this.#store;
     const bucket = view.bucketMessage(name);
     if (bucket && !view.isOverruled) return { bucket, replicas: view.replicas };
-    throw new QuorumError({ code: "not_found", message: `this DataNode knows no bucket ${JSON.stringify(name)}` });
+    throw notFound(`this DataNode knows no bucket ${JSON.stringify(name)}`);
   });
 
   constructor(options: { readonly store: ClusterStore; readonly refresh: () => Promise<void> }) {
@@ -39,11 +39,8 @@ export class Buckets {
     if (isOverruled) {
       throw unavailable("this DataNode follows a SuperNode whose store is out of date; run quorumfs supernode reseed");
     }
-    if (forming !== undefined) throw new QuorumError({ code: "unavailable", message: forming });
-    throw new QuorumError({
-      code: "not_found",
-      message: `bucket ${JSON.stringify(name)} does not exist; create it with: quorumfs bucket create ${name}`,
-    });
+    if (forming !== undefined) throw unavailable(forming);
+    throw notFound(`bucket ${JSON.stringify(name)} does not exist; create it with: quorumfs bucket create ${name}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Disk, type NodeId, nodeId, QuorumError, type Random, type StoreFault } from "@quorumfs/core";
+import { corrupt, type Disk, type NodeId, nodeId, QuorumError, type Random, type StoreFault } from "@quorumfs/core";
 import { StoreHistory, type StorePosition } from "@quorumfs/proto";
 import { hasLostCommits, lostCommitsWrite, SealedTable } from "@quorumfs/storage";
 
@@ -197,10 +197,7 @@ function readFault(table: SealedTable): RememberedFault | undefined {
 }
 
 function corruptError(what: string): QuorumError {
-  return new QuorumError({
-    code: "corrupt",
-    message: `the ${what} in this DataNode's store is damaged`,
-  });
+  return corrupt(`the ${what} in this DataNode's store is damaged`);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { dataShardSpan, QuorumError, type Scheme, shardBytes } from "@quorumfs/core";
+import { corrupt, dataShardSpan, type Scheme, shardBytes } from "@quorumfs/core";
 import { plainBuffers } from "../adapters/buffer-pool.js";
 import { computeShards } from "./reed-solomon.js";
 
@@ -47,6 +47,5 @@ function checkParity(
   computeShards(scheme, decodeInputs, new Map([[0, restored]]));
   const isRestored = restored.equals(data.get(0) ?? Buffer.alloc(0));
   plainBuffers.giveBack(restored);
-  if (!isRestored)
-    throw new QuorumError({ code: "corrupt", message: `parity shard ${number} does not restore its chunk` });
+  if (!isRestored) throw corrupt(`parity shard ${number} does not restore its chunk`);
 }

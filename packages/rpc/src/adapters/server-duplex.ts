@@ -1,6 +1,6 @@
 import { constants, type ServerHttp2Stream } from "node:http2";
 import { status as Status } from "@grpc/grpc-js";
-import { noop, QuorumError, type ServedDuplex } from "@quorumfs/core";
+import { noop, QuorumError, type ServedDuplex, unavailable } from "@quorumfs/core";
 import { invitedTo, plainBuffers } from "@quorumfs/platform";
 import { bulkProtocol, socketDirectoryHeader } from "./bulk/bulk-stream.js";
 import { type Codec, Undecodable } from "./codec.js";
@@ -119,8 +119,7 @@ export class ServerDuplex<Out, In> implements ServedDuplex<Out, In> {
 
   #onClosed(): void {
     this.#closed = true;
-    if (!this.#hasReportedEnd)
-      this.#reportEnd(new QuorumError({ code: "unavailable", message: "the caller has disconnected" }));
+    if (!this.#hasReportedEnd) this.#reportEnd(unavailable("the caller has disconnected"));
   }
 
   #reportEnd(error: Error | undefined): void {

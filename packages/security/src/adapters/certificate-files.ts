@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Log, noop, QuorumError } from "@quorumfs/core";
+import { corrupt, type Log, noop } from "@quorumfs/core";
 import { DiskKey, doubledFile } from "@quorumfs/platform";
 import type { StoredCertificate } from "../certificates/certificate-keeper.js";
 import type { CertificateFiles } from "../certificates/node-certificate.js";
@@ -37,6 +37,5 @@ function parse(text: string, path: string): StoredCertificate {
   } catch {
     // Reported below without the file's text, which contains a private key.
   }
-  const message = `${path} is damaged; delete it, and start with --join and a token from \`quorumfs token\``;
-  throw new QuorumError({ code: "corrupt", message });
+  throw corrupt(`${path} is damaged; delete it, and start with --join and a token from \`quorumfs token\``);
 }

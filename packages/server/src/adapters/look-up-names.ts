@@ -3,7 +3,7 @@ import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { setTimeout } from "node:timers/promises";
-import { QuorumError } from "@quorumfs/core";
+import { unavailable } from "@quorumfs/core";
 import { createLog } from "@quorumfs/service/log";
 import { isWildcard, namesOf, type ServerValues } from "../config.js";
 import type { MinioSettings } from "../minio/settings.js";
@@ -61,8 +61,7 @@ async function lookUpPeers(hosts: readonly string[], values: ServerValues): Prom
     const message =
       `cannot tell which of the machines is this one, since there is no address for ${unknown.join(", ")}; ` +
       "add them to DNS or /etc/hosts, or name this one with --host";
-    if (values["print-config"] || performance.now() - startMs >= waitMs)
-      throw new QuorumError({ code: "unavailable", message });
+    if (values["print-config"] || performance.now() - startMs >= waitMs) throw unavailable(message);
     if (tries === 0) {
       const log = createLog({ component: "server", level: values["log-level"], console: values["log-format"] });
       log.warn("server.name-unknown", { reason: message, waitMs });

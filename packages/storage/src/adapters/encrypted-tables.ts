@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { type Prefetcher, QuorumError, Semaphore, type Table, type TableRange } from "@quorumfs/core";
+import { corrupt, type Prefetcher, QuorumError, Semaphore, type Table, type TableRange } from "@quorumfs/core";
 import { type DataKeys, saltBytes } from "../encryption/data-keys.js";
 import type { RewriteStep } from "../encryption/rewrite-step.js";
 import { RowCipher } from "../encryption/row-cipher.js";
@@ -240,8 +240,7 @@ export class EncryptedTables implements Tables {
     const row = this.#read(rootRow);
     const root = row && decodeRoot(row);
     if (root) return root;
-    const message = "the first row of the encrypted store is damaged";
-    throw new QuorumError({ code: "corrupt", message });
+    throw corrupt("the first row of the encrypted store is damaged");
   }
 
   #stateOf(name: string): TableState {

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { QuorumError } from "@quorumfs/core";
+import { corrupt } from "@quorumfs/core";
 import { ignoreMissing } from "@quorumfs/platform";
 import { isMetaPage, metaHeadBytes, pageBytesIn } from "../lmdb/meta-page.js";
 
@@ -24,10 +24,7 @@ export function checkLmdbHeader(path: string): void {
   } finally {
     closeSync(file);
   }
-  throw new QuorumError({
-    code: "corrupt",
-    message: `${path} is not a store, or its header is damaged`,
-  });
+  throw corrupt(`${path} is not a store, or its header is damaged`);
 }
 
 function readHead(file: number, position: number): Buffer {

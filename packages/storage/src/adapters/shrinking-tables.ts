@@ -24,6 +24,7 @@ import {
   routineOf,
   Semaphore,
   type Table,
+  unavailable,
 } from "@quorumfs/core";
 import { processClock, volumeSpace } from "@quorumfs/platform";
 import { InPlaceShrink, type PackTree } from "./in-place-shrink.js";
@@ -80,9 +81,7 @@ export class ShrinkingTables implements Tables {
     this.#original = new LmdbTables(directory, options);
     this.#log = options.log;
     const exclusively = <Result>(action: () => Promise<Result>): Promise<Result> =>
-      this.#isClosing
-        ? Promise.reject(new QuorumError({ code: "unavailable", message: "the store is closed" }))
-        : this.#turns.run(action);
+      this.#isClosing ? Promise.reject(unavailable("the store is closed")) : this.#turns.run(action);
     this.#inPlace = new InPlaceShrink({ directory, tables: this.#original, exclusively, packTree, log: options.log });
   }
 

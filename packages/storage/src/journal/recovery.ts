@@ -1,4 +1,4 @@
-import { QuorumError } from "@quorumfs/core";
+import { corrupt } from "@quorumfs/core";
 import type { FrameCipher } from "../encryption/frame-cipher.js";
 import { decodeFrame, decodeCorrectedFrame, type Frame, frameAlign } from "./frame.js";
 import { rebuiltFrame } from "./parity.js";
@@ -31,10 +31,9 @@ export function framesToReplay(options: {
   const gap = frames.findIndex(({ number }, index) => number !== applied + 1 + index);
   if (gap < 0) return frames;
   if (options.stopsAtGap) return frames.slice(0, gap);
-  throw new QuorumError({
-    code: "corrupt",
-    message: `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost`,
-  });
+  throw corrupt(
+    `the journal has frame ${frames[gap]?.number} but not frame ${applied + 1 + gap}: acknowledged writes were lost`,
+  );
 }
 
 /** Tries every offset at which a frame may start, including those after a damaged frame. */

@@ -7,7 +7,7 @@
  * continue after any change.
  */
 import { Buffer } from "node:buffer";
-import { assert, GenerationCache, QuorumError } from "@quorumfs/core";
+import { assert, corrupt, GenerationCache, type QuorumError } from "@quorumfs/core";
 import { withinMemoryLimit } from "@quorumfs/platform";
 import type { DamageLocation } from "../lmdb/tree-page.js";
 import type { LeafChanges, TreeChange } from "./node-change.js";
@@ -314,6 +314,5 @@ export class OrderedTree {
 const emptyLeaf = EncodedNode.from({ kind: "leaf", keys: [], values: [] });
 
 function damagedRowError(row: number): QuorumError {
-  const message = `row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it`;
-  return new QuorumError({ code: "corrupt", message });
+  return corrupt(`row ${row} of the encrypted store is damaged or missing: acknowledged writes may be missing from it`);
 }

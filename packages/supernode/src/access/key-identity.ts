@@ -5,7 +5,7 @@ import {
   attachedNamesMax,
   compilePolicy,
   invalidArgument,
-  QuorumError,
+  notFound,
   tryParseJson,
 } from "@quorumfs/core";
 import { type AccessKey, KeyIdentity, type KeyIdentityChange, type NameChange, type RoleTrust } from "@quorumfs/proto";
@@ -74,14 +74,12 @@ function changedNames(
 /** @throws QuorumError `not_found` */
 export function requireDocument(state: AccessState, kind: "group" | "policy", name: string): void {
   if (state.documents.has(`${kind}/${name}`)) return;
-  const message = `there is no ${kind} ${JSON.stringify(name.slice(0, 80))}; \`quorumfs ${kind} list\` shows all`;
-  throw new QuorumError({ code: "not_found", message });
+  throw notFound(`there is no ${kind} ${JSON.stringify(name.slice(0, 80))}; \`quorumfs ${kind} list\` shows all`);
 }
 
 function createdAtMsOfParent(name: string, state: AccessState): number {
   const key = state.keys.get(name)?.key;
-  if (!key)
-    throw new QuorumError({ code: "not_found", message: `there is no user ${JSON.stringify(name.slice(0, 80))}` });
+  if (!key) throw notFound(`there is no user ${JSON.stringify(name.slice(0, 80))}`);
   if (name === anonymousName || key.gateway || key.identity?.parent || key.identity?.trust) {
     throw invalidArgument(`${name} is not a user, so it cannot have service accounts`);
   }

@@ -14,6 +14,7 @@ import {
   KeyedQueue,
   type Log,
   type NodeId,
+  notFound,
   parseDuration,
   pause,
   QuorumError,
@@ -371,10 +372,7 @@ async function dropUnfinished(list: SnapshotList, bucket: Bucket): Promise<void>
 function find(list: SnapshotList, { bucket, name }: { readonly bucket: string; readonly name: string }): Snapshot {
   const snapshot = list.current.list.find((candidate) => candidate.name === name);
   if (snapshot) return snapshot;
-  throw new QuorumError({
-    code: "not_found",
-    message: `bucket ${bucket} has no snapshot ${JSON.stringify(name.slice(0, 63))}`,
-  });
+  throw notFound(`bucket ${bucket} has no snapshot ${JSON.stringify(name.slice(0, 63))}`);
 }
 
 /** `2027-01-31 23:59:59`. The Swedish locale formats dates as ISO 8601 does. */

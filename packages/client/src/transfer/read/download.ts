@@ -7,6 +7,7 @@ import {
   blockBytes,
   type ChunkRef,
   chunksOf,
+  corrupt,
   type Extent,
   type Manifest,
   noop,
@@ -340,8 +341,4 @@ export async function locateChunks(
   checkManifest(inner, size);
   pagedExtents.set(manifest, inner.extents);
   return { name, owner, extents: inner.extents };
-}
-
-function corrupt(message: string): QuorumError {
-  return new QuorumError({ code: "corrupt", message });
 }

@@ -1,4 +1,4 @@
-import { attributesAfter, type Extent, isContentHash, QuorumError, chunkBytesMax } from "@quorumfs/core";
+import { attributesAfter, corrupt, type Extent, isContentHash, QuorumError, chunkBytesMax } from "@quorumfs/core";
 import type { Condition } from "@quorumfs/proto";
 import type { IHasher } from "hash-wasm";
 import { attributesOf } from "../../files/mutation-request.js";
@@ -94,8 +94,7 @@ export class AppendBase {
     await readChunks(this.#context, { ...this.#scope, ...chunks, range }, (fragment) => hash.update(fragment));
     // The etag of a file uploaded in several parts is not its SHA-256, so there is nothing to compare with.
     if (!isContentHash(file.etag) || hash.digest().toHex() === file.etag) return hash;
-    const message = `the content of ${file.name} does not match its SHA-256; nothing was appended`;
-    throw new QuorumError({ code: "corrupt", message });
+    throw corrupt(`the content of ${file.name} does not match its SHA-256; nothing was appended`);
   }
 }
 

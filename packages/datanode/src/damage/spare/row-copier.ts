@@ -5,10 +5,10 @@ import {
   isTwinBucketId,
   sameBallot,
   noop,
-  QuorumError,
   type Table,
   type TableWrite,
   twinBucketId,
+  unavailable,
   withContent,
 } from "@quorumfs/core";
 import { asBuffer } from "@quorumfs/platform";
@@ -100,8 +100,7 @@ export class RowCopier {
         if (own && own.node === local.self.member?.nodeId && own.incarnation > sharedRun) continue;
         const { accepted, value } = spared.record.decode();
         const outcome = replica().repair.putBackLater(file, { accepted, value: withContent(value, spared.content) });
-        if (outcome === "not now")
-          throw new QuorumError({ code: "unavailable", message: "a later record cannot be put back yet" });
+        if (outcome === "not now") throw unavailable("a later record cannot be put back yet");
         if (outcome === "put back") count += 1;
       }
       await replica().settled();

@@ -2,7 +2,15 @@
  * Hands the audit logs of a leaving node to one that stays. Once the node votes on nothing, it refuses audited
  * operations, closes its log, reports the last head, and sends the files. The SuperNode lets it leave only then.
  */
-import { type CancelSignal, type Channel, type Clock, holdersOf, type Log, QuorumError } from "@quorumfs/core";
+import {
+  type CancelSignal,
+  type Channel,
+  type Clock,
+  holdersOf,
+  type Log,
+  QuorumError,
+  unavailable,
+} from "@quorumfs/core";
 import { type AuditHandover, type AuditHead, AuditServiceService, type HandOverAuditLogRequest } from "@quorumfs/proto";
 import type { ClusterStore } from "../../cluster/cluster-store.js";
 import type { Peers } from "../../cluster/peers.js";
@@ -139,8 +147,4 @@ async function send(
     bytes += content.length;
   }
   await sendPart({ $case: "end", value: { bytes, untilMs, key: log.key ?? new Uint8Array(0) } });
-}
-
-function unavailable(message: string): QuorumError {
-  return new QuorumError({ code: "unavailable", message });
 }

@@ -3,6 +3,7 @@ import {
   blockOf,
   type CancelSignal,
   comparePaths,
+  corrupt,
   gapOfFile,
   isDeleteMarker,
   ListAssembly,
@@ -132,10 +133,7 @@ export class SnapshotReads {
 }
 
 function lostEntryError({ bucket, path }: FileRequest, { name }: Snapshot): QuorumError {
-  return new QuorumError({
-    code: "corrupt",
-    message: `the record of ${bucket.name}/${path} in snapshot ${name} is lost`,
-  });
+  return corrupt(`the record of ${bucket.name}/${path} in snapshot ${name} is lost`);
 }
 
 /** See {@link presentTagsOf}. */

@@ -1,5 +1,5 @@
 import type { Buffer } from "node:buffer";
-import { type Log, QuorumError, schemeName } from "@quorumfs/core";
+import { corrupt, type Log, type QuorumError, schemeName } from "@quorumfs/core";
 import type { ChunkIndex } from "./chunk-index.js";
 import { type ChunkKey, chunkKeyOf, uploadPartOf } from "./chunk-key.js";
 import { openChunkRow } from "./chunk-rows.js";
@@ -86,10 +86,7 @@ export class ChunkDamage {
       const sharerKey = chunkKeyOf(sharer.key);
       if (sharerKey) this.#record(sharerKey, sharer.key);
     }
-    return new QuorumError({
-      code: "corrupt",
-      message: "the chunk is damaged on this DataNode; read it from another replica",
-    });
+    return corrupt("the chunk is damaged on this DataNode; read it from another replica");
   }
 
   /** Call when the chunk was repaired, or turned out to be intact. */

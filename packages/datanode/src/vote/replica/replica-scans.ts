@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { type BucketId, type Clock, isRecovering, QuorumError } from "@quorumfs/core";
+import { type BucketId, type Clock, corrupt, isRecovering, type QuorumError, unavailable } from "@quorumfs/core";
 import type { BucketCount, ListChangedBucketsResponse } from "@quorumfs/proto";
 import type { ChangedBuckets } from "../../store/records/changed-buckets.js";
 import { nameOf } from "../../store/records/file-name.js";
@@ -68,8 +68,7 @@ export class ReplicaScans {
    */
   async rangeRead(request: RangeRequest): Promise<StoredPage> {
     // The coordinator has missed the deletion, and the name may belong to a new bucket by now.
-    if (this.#options.context.isDeleted(request.bucket))
-      throw new QuorumError({ code: "unavailable", message: `bucket ${request.bucket} was deleted` });
+    if (this.#options.context.isDeleted(request.bucket)) throw unavailable(`bucket ${request.bucket} was deleted`);
     // A memory bucket acknowledges writes before they are on disk, and a later listing must include them.
     if (this.#state.isMemoryBucket(request.bucket)) await this.#state.batches.settled();
     return await this.#ranges.page(request);
@@ -127,7 +126,7 @@ export class ReplicaScans {
     const counts: BucketCount[] = [];
     for (let start = 0; start < buckets.length; start += stepBucketsMax) {
       const step = countsOf?.(buckets.slice(start, start + stepBucketsMax), heldWeights);
-      if (!step) throw new QuorumError({ code: "unavailable", message: "this DataNode has not counted its files yet" });
+      if (!step) throw unavailable("this DataNode has not counted its files yet");
       counts.push(...step);
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     }
@@ -174,5 +173,5 @@ export class ReplicaScans {
 function lostRecordsError(): QuorumError {
   const message =
     "this DataNode has lost records, and hands none over until that is accepted; see quorumfs recover report";
-  return new QuorumError({ code: "corrupt", message });
+  return corrupt(message);
 }

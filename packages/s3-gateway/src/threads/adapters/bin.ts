@@ -3,7 +3,7 @@
  * knows. So it needs a SuperNode to start, though not to go on.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { assert, noop, QuorumError } from "@quorumfs/core";
+import { assert, denied, noop, refused } from "@quorumfs/core";
 import { installedVersion, systemClock, systemRandom } from "@quorumfs/platform";
 import { callOtherThread } from "@quorumfs/rpc";
 import { conserveMemory } from "@quorumfs/service/process";
@@ -24,8 +24,7 @@ const given = workerData as ThreadStart;
 const version = installedVersion();
 // An upgrade replaces the files before it restarts the service. What the threads tell each other may change with them.
 if (version !== given.version) {
-  const message = `version ${version} has been installed, but ${given.version} is still running; restart the service`;
-  throw new QuorumError({ code: "precondition_failed", message });
+  throw refused(`version ${version} has been installed, but ${given.version} is still running; restart the service`);
 }
 conserveMemory();
 for (const link of given.links) callOtherThread(link);
@@ -56,7 +55,7 @@ async function start(): Promise<Serving & { close(): Promise<void> }> {
   const { clusterId } = await fs.status();
   if (clusterId !== given.secrets.keys.clusterId) {
     const message = `the SuperNode now belongs to a different cluster: ${clusterId} instead of ${given.secrets.keys.clusterId}`;
-    throw new QuorumError({ code: "permission_denied", message });
+    throw denied(message);
   }
   const closing = new AbortController();
   const clock = followClusterTime({ time: fs.time, machine: systemClock(), log, signal: closing.signal });
