@@ -1,11 +1,10 @@
 /** The composition root of a mount: connects the mount point, the FUSE device and the session. */
 import { checkPrefix, invalidArgument, QuorumError } from "@quorumfs/core";
-import { systemRandom } from "@quorumfs/platform";
+import { systemRandom, wallDate } from "@quorumfs/platform";
 import { Device } from "./adapters/device.js";
 import type { MountPoint } from "./adapters/mount-point.js";
 import { processesOf } from "./adapters/proc.js";
 import { scratchDirectory } from "./adapters/scratch-directory.js";
-import { wallDate } from "./adapters/wall-date.js";
 import { FuseSession, type FuseSessionOptions } from "./fuse/session.js";
 
 export interface MountOptions extends Pick<

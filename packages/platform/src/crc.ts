@@ -1,3 +1,4 @@
+import { crc32 as zlibCrc32 } from "node:zlib";
 import * as portable from "@node-rs/crc32";
 import { loadFastCrc32c } from "./adapters/fast-crc32c.js";
 
@@ -19,4 +20,9 @@ export function crc32c(bytes: Uint8Array, from = 0): number {
 /** The standard CRC-32. `node:zlib` computes the same, but is several times slower for more than a few KiB. */
 export function crc32(bytes: Uint8Array, from = 0): number {
   return portable.crc32(bytes, from);
+}
+
+/** The checksum of a text file, as eight hexadecimal digits. */
+export function crc32Hex(text: string): string {
+  return zlibCrc32(text).toString(16).padStart(8, "0");
 }

@@ -65,8 +65,9 @@ export { systemRandom } from "./adapters/system-random.js";
 export { checkCaller, provedBy, TlsContexts } from "./adapters/tls-contexts.js";
 export { onFirstByte, provedOf, TlsPort } from "./adapters/tls-port.js";
 export { volumeSpace, type VolumeSpace, watchRoomForLogs } from "./adapters/volume-space.js";
+export { isoTime, wallDate } from "./adapters/wall-date.js";
 export { asBuffer } from "./as-buffer.js";
-export { crc32, crc32c } from "./crc.js";
+export { crc32, crc32c, crc32Hex } from "./crc.js";
 export { decodeWords, encodeWord } from "./encoded-words.js";
 export { decrypt as decryptGcm, deriveKey, encrypt as encryptGcm, objectKeyBytes } from "./encryption/aead.js";
 export {

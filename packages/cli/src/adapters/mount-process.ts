@@ -30,10 +30,6 @@ export function defaultStateDirectory(environment: Environment): string {
   return join(environment.XDG_STATE_HOME || join(homedir(), ".local", "state"), "quorumfs", "mount");
 }
 
-export function timeText(wallMs: number): string {
-  return new Date(wallMs).toISOString();
-}
-
 interface DaemonOptions {
   readonly point: MountPoint;
   readonly attach: () => Promise<void>;

@@ -7,7 +7,3 @@ export function parseTimeMs(text: string): number {
 export function dayText(atMs: number): string {
   return new Date(atMs).toISOString().split("T")[0] ?? "";
 }
-
-export function dateAt(wallMs: number): Date {
-  return new Date(wallMs);
-}

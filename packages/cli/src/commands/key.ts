@@ -8,7 +8,7 @@ import {
   QuorumError,
   withWrittenAllow,
 } from "@quorumfs/core";
-import { dateAt } from "../adapters/parse-time.js";
+import { wallDate } from "@quorumfs/platform";
 import { readSecret } from "../adapters/read-text.js";
 import { command, group } from "../command.js";
 import { type Context, operationOptions } from "../context.js";
@@ -259,7 +259,7 @@ const revoke = command({
     ["$0 key revoke ada --since 2d", "An operator's key was stolen yesterday; the users that it made before stay"],
   ],
   async run({ operands: [name = ""], values: { since } }, context) {
-    const madeSince = since === undefined ? undefined : dateAt(parseCutOff("since", since, context.clock));
+    const madeSince = since === undefined ? undefined : wallDate(parseCutOff("since", since, context.clock));
     await using cluster = await context.connect(context.config, { connectFromCache: true });
     const { unreached, made, joined } = await cluster.keys.revoke(name, { ...operationOptions(context), madeSince });
     const text = factBlock(`access key ${name} revoked`, [

@@ -1,12 +1,12 @@
 import { resolve } from "node:path";
 import { invalidArgument, type Log, noop, parseBytes, parseSnapshotBucket } from "@quorumfs/core";
+import { isoTime } from "@quorumfs/platform";
 import {
   announceReady,
   attachByParent,
   defaultStateDirectory,
   inheritedMountPoint,
   startDaemon,
-  timeText,
 } from "../adapters/mount-process.js";
 import { command } from "../command.js";
 import type { Context } from "../context.js";
@@ -114,6 +114,6 @@ async function namesSnapshot(context: Context, bucket: string): Promise<boolean>
 
 /** Warnings and errors are printed even with `--quiet`, since one of them says where unsaved changes are. */
 function mountLog({ terminal, config, clock }: Context): Log {
-  const log = verboseLog((line) => terminal.writeError(`${timeText(clock.wallMs())} ${printable(line)}`));
+  const log = verboseLog((line) => terminal.writeError(`${isoTime(clock.wallMs())} ${printable(line)}`));
   return config.quiet ? { ...log, info: noop } : log;
 }

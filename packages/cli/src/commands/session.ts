@@ -1,6 +1,6 @@
 import { invalidArgument, QuorumError, withWrittenAllow } from "@quorumfs/core";
+import { isoTime } from "@quorumfs/platform";
 import { freshLoginIn, loginFileInUse } from "../adapters/logins.js";
-import { timeText } from "../adapters/mount-process.js";
 import { command, group } from "../command.js";
 import { operationOptions } from "../context.js";
 import { factBlock, noteUnreached } from "../output/access-text.js";
@@ -55,7 +55,7 @@ const credentials = command({
       AccessKeyId: key.accessKey,
       SecretAccessKey: key.secretKey,
       SessionToken: key.sessionToken,
-      Expiration: session && timeText(session.expiresAtMs),
+      Expiration: session && isoTime(session.expiresAtMs),
     };
     await context.printer.one(value, JSON.stringify(value, undefined, 2));
   },

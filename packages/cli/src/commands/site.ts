@@ -9,13 +9,13 @@ import {
   countText,
 } from "@quorumfs/core";
 import { siteBucketsOf, siteBucketText, siteGaps } from "@quorumfs/diagnostics";
+import { wallDate } from "@quorumfs/platform";
 import { findContext, readContexts } from "../adapters/context-file.js";
 import { command, group } from "../command.js";
 import { confirm } from "../confirm.js";
 import { type Context, operationOptions } from "../context.js";
 import { printable } from "../output/wording.js";
 import type { ClusterAddress } from "../settings.js";
-import { dateAt } from "../adapters/parse-time.js";
 import { obstaclesBetween } from "./site-check.js";
 import { announce, followLines, plannedRestoreLines, restoreLines } from "./site-previews.js";
 import { scheduleText } from "./snapshot-schedule.js";
@@ -195,7 +195,7 @@ const promote = command({
     const copy = (await sites.status(call)).buckets.find(
       ({ name, site }) => force && name === bucket && site.role === "copy",
     );
-    const completeUntil = copy?.isComplete ? dateAt(askedAtMs - copy.lagMs).toISOString() : undefined;
+    const completeUntil = copy?.isComplete ? wallDate(askedAtMs - copy.lagMs).toISOString() : undefined;
     if (copy)
       context.printer.note(
         completeUntil ? `the copy has every change until ${completeUntil}` : "the copy is not known to be complete",

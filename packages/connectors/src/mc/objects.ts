@@ -1,7 +1,8 @@
 /** `mc ls`, `stat`, `cat`, `pipe` and `rm`. Scripts parse their output, so it has the form of MinIO's client. */
 import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { isoTime } from "@quorumfs/platform";
 import { sourceOfBody } from "../s3/content.js";
-import { type Entry, isoTimeOf, listLocal, print, readLocal } from "./adapters/local.js";
+import { type Entry, listLocal, print, readLocal } from "./adapters/local.js";
 import type { Invocation, McCommand } from "./command.js";
 import { headersOf } from "./copy.js";
 import { forEach, type Remote, type RemoteEntry } from "./remote.js";
@@ -81,7 +82,7 @@ function sayEntry(
   { path, size, modifiedMs, etag = "", storageClass }: Entry & Partial<RemoteEntry>,
   mc: Invocation,
 ): Promise<void> {
-  const lastModified = isoTimeOf(modifiedMs);
+  const lastModified = isoTime(modifiedMs);
   const time = `[${lastModified.slice(0, 19).replace("T", " ")} UTC]`;
   const line = [time + sizeText(size).replace(" ", "").padStart(7), storageClass ?? [], path].flat().join(" ");
   return mc.say(line, {

@@ -9,8 +9,8 @@ import {
   rights,
   storedAllow,
 } from "@quorumfs/core";
+import { wallDate } from "@quorumfs/platform";
 import { Fields } from "@quorumfs/service/http";
-import { wallDate } from "../adapters/wall-date.js";
 import type { KeyList, KeySecret, KeyView } from "../api/index.js";
 import type { ConsoleConfig } from "../config.js";
 import { withReadyMade } from "../ready-made-policies.js";

@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from "@quorumfs/client";
 import { type Clock, gapError, ListingGaps } from "@quorumfs/core";
-import { wallDate } from "../adapters/wall-date.js";
+import { wallDate } from "@quorumfs/platform";
 import type { SnapshotDiff, SnapshotList, SnapshotRestoreView, SnapshotSpace, SnapshotView } from "../api/index.js";
 import { readFields, required } from "./fields.js";
 import type { RequestContext, Routes } from "./route.js";

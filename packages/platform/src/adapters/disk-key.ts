@@ -9,8 +9,8 @@
  */
 import { readdir, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { crc32 } from "node:zlib";
 import { noop, QuorumError } from "@quorumfs/core";
+import { crc32Hex } from "../crc.js";
 import { openValue, sealValue } from "../encryption/aead.js";
 import { readKey } from "./key-source.js";
 import { type PrivateFile, privateFile } from "./private-file.js";
@@ -61,7 +61,7 @@ export class DiskKey {
   encrypt(text: string): string {
     if (!this.current) return text;
     const sealed = sealValue(Buffer.from(text), { key: this.current, purpose, random: systemRandom() });
-    return `${format} ${checksumOf(sealed)} ${sealed}\n`;
+    return `${format} ${crc32Hex(sealed)} ${sealed}\n`;
   }
 
   /**
@@ -72,7 +72,7 @@ export class DiskKey {
    */
   decrypt(text: string, path: string): string {
     return text.replaceAll(encryptedLines, (line, checksum: string, sealed: string) => {
-      if (checksum !== checksumOf(sealed)) return line;
+      if (checksum !== crc32Hex(sealed)) return line;
       const plain = open(sealed, this.current) ?? open(sealed, this.old);
       if (plain) return plain.toString();
       throw this.refusal(path);
@@ -138,8 +138,4 @@ async function readOnce(source: string): Promise<Uint8Array> {
 
 function open(sealed: string, key: Uint8Array | undefined): Buffer | undefined {
   return key && openValue(sealed, { key, purpose });
-}
-
-function checksumOf(sealed: string): string {
-  return crc32(sealed).toString(16).padStart(8, "0");
 }

@@ -5,8 +5,8 @@
  * checksum, and a file that differs from it counts as damaged only if nobody would have written it that way.
  */
 import { rename, rm } from "node:fs/promises";
-import { crc32 } from "node:zlib";
 import { type Log, noop } from "@quorumfs/core";
+import { crc32Hex } from "../crc.js";
 import { isNodeError } from "./local-error.js";
 import { type PrivateFile, privateFile } from "./private-file.js";
 
@@ -52,7 +52,7 @@ export function doubledFile(path: string, { log, isRemovable = false }: DoubledF
 }
 
 function withChecksum(text: string): string {
-  return `${crc32(text).toString(16).padStart(8, "0")}\n${text}`;
+  return `${crc32Hex(text)}\n${text}`;
 }
 
 function verified(copy: string | void): string | undefined {

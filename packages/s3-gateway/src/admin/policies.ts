@@ -1,6 +1,6 @@
 /** The calls of `mc admin policy` and `mc admin group`. */
 import { fromMinioPolicy, toMinioPolicy } from "@quorumfs/core";
-import { isoTimeOf } from "../http/adapters/http-date.js";
+import { isoTime } from "@quorumfs/platform";
 import type { Answer } from "../http/answer.js";
 import { type AdminCall, type AdminOperation, invalid, isEnabled, jsonAnswer, obstacleError } from "./admin-call.js";
 import { accessKeyOf } from "./users.js";
@@ -53,7 +53,7 @@ async function associate(call: AdminCall, task: "attach-policies" | "detach-poli
   if ((user === undefined) === (group === undefined)) throw invalid("The target", "either a user or a group");
   const name = user === undefined ? `group/${group}` : `user/${user}`;
   const { changed } = await call.ask({ task, name, names: fields.texts("policies") });
-  return call.sealedAnswer({ [field]: changed, updatedAt: isoTimeOf(call.context.clock.wallMs()) });
+  return call.sealedAnswer({ [field]: changed, updatedAt: isoTime(call.context.clock.wallMs()) });
 }
 
 /** Without a question, this lists the holders of every policy that has any. */
@@ -83,6 +83,6 @@ async function listEntities(call: AdminCall): Promise<Answer> {
     .filter((policy) => isAllAsked || asked.policies.includes(policy))
     .sort()
     .map((policy) => ({ policy, users: holders(users, policy), groups: holders(groups, policy) }));
-  const timestamp = isoTimeOf(call.context.clock.wallMs());
+  const timestamp = isoTime(call.context.clock.wallMs());
   return call.sealedAnswer({ timestamp, userMappings, groupMappings: groupMappings(asked.groups), policyMappings });
 }

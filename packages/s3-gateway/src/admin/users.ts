@@ -1,7 +1,7 @@
 /** The calls of `mc admin user` and `mc admin accesskey`. MinIO's clients know a key by its access key alone. */
 import type { AccessKeyInfo } from "@quorumfs/client";
 import { fromMinioPolicy, newKeyPair, parseIsoTime, toMinioPolicy } from "@quorumfs/core";
-import { isoTimeOf } from "../http/adapters/http-date.js";
+import { isoTime } from "@quorumfs/platform";
 import type { Answer } from "../http/answer.js";
 import {
   type AdminCall,
@@ -104,7 +104,7 @@ function byOwner(keys: readonly AccessKeyInfo[]): [string, object[]][] {
   );
   for (const account of keys) {
     const owner = owners.get(account.parent ?? "");
-    const expiration = account.expiresAt ?? isoTimeOf(0);
+    const expiration = account.expiresAt ?? isoTime(0);
     owner?.accounts.push({ ...accountJson(account, owner.key), accessKey: accessKeyOf(account), expiration });
   }
   return [...owners.values()].map(({ key, accounts }) => [accessKeyOf(key), accounts]);
@@ -126,7 +126,7 @@ async function addAccount(call: AdminCall): Promise<Answer> {
     description: fields.text("description") ?? fields.text("comment"),
     expiresAtMs,
   });
-  return call.sealedAnswer({ credentials: { accessKey, secretKey, expiration: isoTimeOf(expiresAtMs) } });
+  return call.sealedAnswer({ credentials: { accessKey, secretKey, expiration: isoTime(expiresAtMs) } });
 }
 
 async function describeAccount(call: AdminCall, more: object): Promise<Answer> {

@@ -1,7 +1,8 @@
 /** A bucket's lifecycle rules, translated between S3's document and the cluster's. The SuperNode applies them. */
 import { hash } from "node:crypto";
 import { type LifecycleRule, s3BucketRules, storedS3BucketRules } from "@quorumfs/core";
-import { isoTimeOf, secondsOfDate } from "../http/adapters/http-date.js";
+import { isoTime } from "@quorumfs/platform";
+import { secondsOfDate } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
 import { element, text } from "../http/xml.js";
 import { malformed, parseXml, type XmlElement } from "../http/xml-request.js";
@@ -182,7 +183,7 @@ function ruleXml(rule: LifecycleRule): string {
     text("Status", rule.disabled ? "Disabled" : "Enabled"),
     unlessEmpty(
       "Expiration",
-      text("Date", expireAtMs === undefined ? undefined : isoTimeOf(expireAtMs)),
+      text("Date", expireAtMs === undefined ? undefined : isoTime(expireAtMs)),
       text("Days", rule.expireDays),
       text("ExpiredObjectDeleteMarker", rule.expireMarkers),
       text("ExpiredObjectAllVersions", rule.expireAllVersions || undefined),

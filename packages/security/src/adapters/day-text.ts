@@ -4,7 +4,3 @@ const dayMs = 24 * 60 * 60 * 1000;
 export function dayText(day: number): string {
   return new Date(day * dayMs).toISOString().slice(0, 10).replaceAll("-", "");
 }
-
-export function dateAt(wallMs: number): Date {
-  return new Date(wallMs);
-}

@@ -12,9 +12,8 @@ import {
   type RoleTrust,
   trustsSubject,
 } from "@quorumfs/core";
-import type { PrivateFile } from "@quorumfs/platform";
+import { type PrivateFile, wallDate } from "@quorumfs/platform";
 import type { JSONWebKeySet } from "jose";
-import { dateAt } from "../adapters/day-text.js";
 import { fetchJson } from "../adapters/fetch-json.js";
 import type { SessionTerms } from "./session.js";
 
@@ -65,7 +64,7 @@ export class TokenVerifier {
     const { createLocalJWKSet, errors, jwtVerify } = await import("jose");
     const { issuer, audience } = trust;
     const verifyWith = async (jwks: JSONWebKeySet) => {
-      const currentDate = dateAt(this.#options.clock.wallMs());
+      const currentDate = wallDate(this.#options.clock.wallMs());
       const { payload, protectedHeader } = await jwtVerify(token.trim(), createLocalJWKSet(jwks), {
         ...{ issuer: spellingsOf(issuer), audience, algorithms, requiredClaims: ["exp", "sub"] },
         ...{ currentDate, clockTolerance: clockToleranceSeconds },

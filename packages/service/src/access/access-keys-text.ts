@@ -1,6 +1,6 @@
 /** The file format for a set of access keys. It has a checksum: a flipped bit in a rule could open another bucket. */
-import { crc32 } from "node:zlib";
 import { type AccessCredential, type AccessKeySet, formatAccessRule, parseAccessRule } from "@quorumfs/core";
+import { crc32Hex } from "@quorumfs/platform";
 
 const formatName = "quorumfs-access-keys-2";
 /** Up to 0.7.0, a file without policies had this name. */
@@ -20,14 +20,14 @@ export function accessKeysText(set: AccessKeySet): string {
     anonymousRules: anonymousRules.map(formatAccessRule),
     documents,
   });
-  return `${formatName} ${checksumOf(content)}\n${content}\n`;
+  return `${formatName} ${crc32Hex(content)}\n${content}\n`;
 }
 
 /** @returns undefined if it is damaged, or was written by a version with another format */
 export function parseAccessKeysText(text: string): AccessKeySet | undefined {
   const [head, content, end] = text.split("\n");
   if (content === undefined || end !== "") return undefined;
-  const checksum = checksumOf(content);
+  const checksum = crc32Hex(content);
   if (head !== `${formatName} ${checksum}` && head !== `${plainFormatName} ${checksum}`) return undefined;
   // The checksum shows that `accessKeysText` wrote this, so the cast is safe.
   const set = JSON.parse(content) as StoredSet;
@@ -51,8 +51,4 @@ interface StoredCredential extends Omit<AccessCredential, "rules" | "dayKeys"> {
 interface StoredSet extends Omit<AccessKeySet, "credentials" | "anonymousRules"> {
   readonly credentials: readonly StoredCredential[];
   readonly anonymousRules: readonly string[];
-}
-
-function checksumOf(content: string): string {
-  return crc32(content).toString(16).padStart(8, "0");
 }

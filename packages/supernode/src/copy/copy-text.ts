@@ -5,7 +5,7 @@
  * It only grows, so whenever it is read, also by `tar` or after a crash, it holds a state that the store has had. A
  * second LMDB store would not: its pages are overwritten in place, and have no checksums.
  */
-import { crc32 } from "node:zlib";
+import { crc32Hex } from "@quorumfs/platform";
 import type { ControlRow } from "@quorumfs/proto";
 import { asTables, compareAges, contentsOf, merged } from "./contents.js";
 
@@ -13,7 +13,7 @@ import { asTables, compareAges, contentsOf, merged } from "./contents.js";
 export function copyLine(rows: readonly ControlRow[]): string {
   const fields = rows.map(({ table, key, value }) => `${table}:${base64(key)}${value ? `:${base64(value)}` : ""}`);
   const body = fields.join(" ");
-  return `${checksumOf(body)} ${body}\n`;
+  return `${crc32Hex(body)} ${body}\n`;
 }
 
 /** @returns undefined if the text is damaged. Its end may be: a crash cuts off a line that was never acknowledged */
@@ -33,15 +33,11 @@ export function compareCopies(a: string, b: string): number | undefined {
 
 function parseLine(line: string): ControlRow[] | undefined {
   const body = line.slice(line.indexOf(" ") + 1);
-  if (!line.startsWith(`${checksumOf(body)} `)) return undefined;
+  if (!line.startsWith(`${crc32Hex(body)} `)) return undefined;
   return body.split(" ").map((field) => {
     const [table = "", key = "", value] = field.split(":");
     return { table, key: bytesOf(key), value: value === undefined ? undefined : bytesOf(value) };
   });
-}
-
-function checksumOf(body: string): string {
-  return crc32(body).toString(16).padStart(8, "0");
 }
 
 function base64(bytes: Uint8Array): string {

@@ -125,7 +125,3 @@ export async function makeDirectory(path: string): Promise<void> {
 export function removeLocal(path: string): Promise<void> {
   return rm(path, { force: true });
 }
-
-export function isoTimeOf(wallMs: number): string {
-  return new Date(wallMs).toISOString();
-}

@@ -33,10 +33,6 @@ export function isoSecondsOf(time: Date): string {
   return last.text;
 }
 
-export function isoTimeOf(atMs: number): string {
-  return new Date(atMs).toISOString();
-}
-
 export function httpDateOf(atMs: number): string {
   return new Date(atMs).toUTCString();
 }
