@@ -1,5 +1,5 @@
 /**
- * Finds the Deny statements that hide files in one place, and would not hide their copies in another. It compares
+ * Finds the Deny statements that hide files in one scope, and would not hide their copies in another. It compares
  * texts, so it may also find one that does.
  */
 import type { OperationOptions, QuorumFs } from "@quorumfs/client";
@@ -19,23 +19,23 @@ import { unlessDenied } from "./unless-missing.js";
 
 type Route = Record<"from" | "to", BucketPrefix>;
 
-/** Stands for both places, so that their statements can be compared. */
-const place = "arn:aws:s3:::place";
-const wholePlace = [place, `${place}/*`];
+/** Stands for both scopes, so that their statements can be compared. */
+const scopeArn = "arn:aws:s3:::place";
+const wholeScope = [scopeArn, `${scopeArn}/*`];
 
 /** Whether the policy at `from` denies a read or a listing which the one at `to` does not. */
 export function leavesUncovered(policies: Record<"from" | "to", string | undefined>, { from, to }: Route): boolean {
   const written = writtenStatements(policies.to);
-  const isSamePlace = from.bucket === to.bucket && from.prefix === to.prefix;
+  const isSameScope = from.bucket === to.bucket && from.prefix === to.prefix;
   const atTarget = written
     .flatMap((one) => narrowed(one, to, { inDoubt: [] }))
     // Only a star covers a NotResource.
     .map((one) =>
-      wholePlace.every((part) => elementOf(one, "Resource").includes(part)) ? { ...one, Resource: "*" } : one,
+      wholeScope.every((part) => elementOf(one, "Resource").includes(part)) ? { ...one, Resource: "*" } : one,
     );
   return writtenStatements(policies.from)
-    .filter((one) => hidesFiles(one) && !(isSamePlace && isCovered(one, written)))
-    .flatMap((one) => narrowed(one, from, { inDoubt: wholePlace }))
+    .filter((one) => hidesFiles(one) && !(isSameScope && isCovered(one, written)))
+    .flatMap((one) => narrowed(one, from, { inDoubt: wholeScope }))
     .some((one) => !isCovered(one, atTarget));
 }
 
@@ -67,7 +67,7 @@ function hidesFiles(statement: WrittenStatement): boolean {
 }
 
 /**
- * What a statement says about one place, with paths that are relative to it.
+ * What a statement says about one scope, with paths that are relative to it.
  *
  * @param options.inDoubt what it is about if a variable or a wildcard leaves that open
  */
@@ -81,9 +81,9 @@ function narrowed(
     const Resource = elementOf(statement, "Resource").flatMap((one) => relativeTo(where, one) ?? inDoubt);
     return Resource.length > 0 ? [{ ...rest, Resource }] : [];
   }
-  const exceptedInDoubt = wholePlace.filter((one) => !inDoubt.includes(one));
+  const exceptedInDoubt = wholeScope.filter((one) => !inDoubt.includes(one));
   const excepted = elementOf(statement, "NotResource").flatMap((one) => relativeTo(where, one) ?? exceptedInDoubt);
-  const Resource = wholePlace.filter((one) => !excepted.includes(one));
+  const Resource = wholeScope.filter((one) => !excepted.includes(one));
   if (Resource.length === 0) return [];
   return [excepted.length === 0 ? { ...rest, Resource } : { ...rest, NotResource: excepted }];
 }
@@ -91,12 +91,12 @@ function narrowed(
 function relativeTo({ bucket, prefix }: BucketPrefix, resource: string): string[] | undefined {
   const arn = `arn:aws:s3:::${bucket}`;
   const parts = inBucket(resource, bucket)?.map((one) => {
-    if (one === arn) return [place];
+    if (one === arn) return [scopeArn];
     const path = one.slice(arn.length + 1);
-    if (path.startsWith(prefix)) return [`${place}/${path.slice(prefix.length)}`];
+    if (path.startsWith(prefix)) return [`${scopeArn}/${path.slice(prefix.length)}`];
     const [start = ""] = path.split(/[*?$]/, 1);
     if (start === path || !prefix.startsWith(start)) return [];
-    return path === `${start}*` ? [`${place}/*`] : undefined;
+    return path === `${start}*` ? [`${scopeArn}/*`] : undefined;
   });
   return parts?.every((part) => part !== undefined) ? parts.flat() : undefined;
 }

@@ -11,34 +11,34 @@ export interface BucketPrefix {
 /** The files under a prefix in a cluster, by relative path: the source of a replication, or its target. */
 export class ClusterBucket {
   readonly client: QuorumFs;
-  readonly place: BucketPrefix;
+  readonly scope: BucketPrefix;
   readonly call: OperationOptions;
 
-  constructor(client: QuorumFs, place: BucketPrefix, call: OperationOptions) {
+  constructor(client: QuorumFs, scope: BucketPrefix, call: OperationOptions) {
     this.client = client;
-    this.place = place;
+    this.scope = scope;
     this.call = call;
   }
 
   /** An identity that differs for a bucket of the same name that was recreated, or is in another cluster. */
   async identify(): Promise<string> {
     const { clusterId } = await this.client.status(this.call);
-    const { id } = await this.client.buckets.info(this.place.bucket, this.call);
-    return `${clusterId}/${id}/${this.place.prefix}`;
+    const { id } = await this.client.buckets.info(this.scope.bucket, this.call);
+    return `${clusterId}/${id}/${this.scope.prefix}`;
   }
 
   /** The current position of its change feed. Fails if the bucket has gone back since the cursor `continues`. */
   cursor(continues?: string): Promise<string> {
-    return this.client.watchCursor(this.place.bucket, { ...this.call, prefix: this.place.prefix, continues });
+    return this.client.watchCursor(this.scope.bucket, { ...this.call, prefix: this.scope.prefix, continues });
   }
 
   nameOf(path: string): string {
-    return `${this.place.bucket}/${this.place.prefix}${path}`;
+    return `${this.scope.bucket}/${this.scope.prefix}${path}`;
   }
 
   /** Steps over lost files; `stat` refuses them. @param onGap gets whole paths, not relative ones */
   async *list(after: string, onGap: (gap: ListingGap) => void = noop): AsyncGenerator<FileInfo> {
-    const { bucket, prefix } = this.place;
+    const { bucket, prefix } = this.scope;
     for await (const entry of this.client.list(bucket, { ...this.call, prefix, after: prefix + after, onGap })) {
       if (entry.kind === "file") yield { ...entry, path: entry.path.slice(prefix.length) };
     }
@@ -64,7 +64,7 @@ export class ClusterBucket {
   }
 
   #known() {
-    return this.client.buckets.known().find(({ name }) => name === this.place.bucket);
+    return this.client.buckets.known().find(({ name }) => name === this.scope.bucket);
   }
 
   /** An encrypted file is read as it is stored. */

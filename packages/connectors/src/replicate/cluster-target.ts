@@ -37,9 +37,9 @@ export async function clusterTarget(bucket: ClusterBucket, random: Random): Prom
     // Nothing to report, because isCopyOf already compares all attributes.
     alteredAttributes: async () => [],
     async put(task, { file, content, needsEncryption, losses }, replacing) {
-      const hasKey = client.buckets.encryptionOf(bucket.place.bucket) !== undefined;
+      const hasKey = client.buckets.encryptionOf(bucket.scope.bucket) !== undefined;
       if (needsEncryption && !hasKey && !client.buckets.areEncrypted()) {
-        const message = `it has AES256, and would be plain text in ${bucket.place.bucket}; start the DataNodes with --encrypt-with, or give the bucket a default encryption`;
+        const message = `it has AES256, and would be plain text in ${bucket.scope.bucket}; start the DataNodes with --encrypt-with, or give the bucket a default encryption`;
         losses.accept({ part: "encryption", message });
       }
       // For a file of several chunks, the task keeps the put's request id, so that a later attempt can resume it.

@@ -12,8 +12,8 @@ export async function uncoveredDenial(
   source: ClusterBucket,
   target: ClusterBucket | undefined,
 ): Promise<CopyLoss | undefined> {
-  const { client, place: from, call } = source;
-  const route = { from, to: target?.place ?? from };
+  const { client, scope: from, call } = source;
+  const route = { from, to: target?.scope ?? from };
   const clusterIdOf = async (side: ClusterBucket) => (await side.client.status(call)).clusterId;
   // Named policies bind only the users of their own cluster.
   const isSameCluster = target && (await clusterIdOf(source)) === (await clusterIdOf(target));
@@ -28,11 +28,11 @@ export async function uncoveredDenial(
   return { part: "denials", subject: `bucket ${from.bucket}`, message };
 }
 
-async function hasDeny({ client, place, call }: ClusterBucket): Promise<boolean> {
-  return (await client.buckets.info(place.bucket, call)).policy?.denies === true;
+async function hasDeny({ client, scope, call }: ClusterBucket): Promise<boolean> {
+  return (await client.buckets.info(scope.bucket, call)).policy?.denies === true;
 }
 
 /** @returns undefined if it has none, or the caller may not read it */
-async function policyOf({ client, place, call }: ClusterBucket): Promise<string | undefined> {
-  return (await unlessDenied(client.buckets.settings(place.bucket, call)))?.settings.policy;
+async function policyOf({ client, scope, call }: ClusterBucket): Promise<string | undefined> {
+  return (await unlessDenied(client.buckets.settings(scope.bucket, call)))?.settings.policy;
 }

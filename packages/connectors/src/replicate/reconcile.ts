@@ -77,7 +77,7 @@ export function fileCopier(sides: Sides): Copier {
     async *compare(after, gaps) {
       const rows = sideBySide([source.list(after, gaps.add), target.list(after)], (one) => one.path);
       for await (const [path, [file, copy]] of rows) {
-        if (!file && gaps.mayHide(source.place.prefix + path)) continue;
+        if (!file && gaps.mayHide(source.scope.prefix + path)) continue;
         const isCopy = file && copy && !file.hasHiddenAttributes && target.isCopyOf(copy, file);
         // Listings show no locks.
         const isEqual = Boolean(isCopy) && !copiesLocks() && (await keyProblemOf(sides, path, file)) === undefined;

@@ -121,7 +121,7 @@ export class Replicator {
 
   /** The last error of each path that is failing, and one for each gap. */
   get errors(): readonly QuorumError[] {
-    const ofGaps = this.#gaps.all.map((gap) => gapError(this.#options.source.place.bucket, [gap]));
+    const ofGaps = this.#gaps.all.map((gap) => gapError(this.#options.source.scope.bucket, [gap]));
     return [...this.#backlog.entries.flatMap(({ error }) => error ?? []), ...ofGaps];
   }
 
@@ -182,7 +182,7 @@ export class Replicator {
 
   async #readFeed(): Promise<void> {
     const { source, copier, once, clock } = this.#options;
-    const { bucket, prefix } = source.place;
+    const { bucket, prefix } = source.scope;
     const copiesLocks = copier.copiesLocks?.();
     const watch = source.client.watch(bucket, {
       ...source.call,
@@ -241,13 +241,13 @@ export class Replicator {
   /** A single lost file is retried like any that fails. A range stays until its acceptance ends the cursor. */
   #onGap(gap: ListingGap): void {
     const { source, copier, once, reporter, clock } = this.#options;
-    const path = gap.from.slice(source.place.prefix.length);
+    const path = gap.from.slice(source.scope.prefix.length);
     if (gap.from === gap.to && !gap.olderVersions && path !== "") {
       // If the file is written again, the copy may have the only one of the lost version.
       this.#backlog.add({ path, sinceMs: clock.wallMs(), proof: copier.copiesHistory && "forked" });
       return;
     }
-    if (!once && !this.#gaps.has(gap)) reporter.problem(gapError(source.place.bucket, [gap]));
+    if (!once && !this.#gaps.has(gap)) reporter.problem(gapError(source.scope.bucket, [gap]));
     this.#gaps.add(gap);
   }
 

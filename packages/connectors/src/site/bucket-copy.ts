@@ -182,7 +182,7 @@ export class BucketCopy {
   async #openSource(stored: Progress | undefined): Promise<Source> {
     const there = await this.#options.there();
     const first = await this.#sourceInfo(there);
-    const plain = new ClusterBucket(there, this.#target.place, this.#call);
+    const plain = new ClusterBucket(there, this.#target.scope, this.#call);
     if (stored) requireSameSource(stored.checkpoint, await plain.identify());
     else this.#requireEncryptingSource(there, first);
     const cursor = await plain.cursor(stored?.checkpoint.seen);
@@ -193,7 +193,7 @@ export class BucketCopy {
     };
     const copySettings = (info: BucketInfo, seen: string | undefined) =>
       this.#settingsTurns.run(() => this.#copySettings(there, info, () => confirmSince(seen)));
-    const bucket = new CheckedSource(there, this.#target.place, this.#call);
+    const bucket = new CheckedSource(there, this.#target.scope, this.#call);
     bucket.check = async (seen) => copySettings(await this.#sourceInfo(there, first), seen);
     return { there, first, bucket, cursor, confirmSince, copySettings };
   }

@@ -431,7 +431,7 @@ test("backup and replication carry an object to other buckets without its key, b
     await expectContent({ Bucket: to, Key: "a", ...customer }, Buffer.concat([firstPart, Buffer.from("end")]));
     await expectContent({ Bucket: to, Key: "b" }, "abc", kms);
   }
-  await expect(s3Target({}, copy.place, run).put({ path: "b" }, await source.read("b"))).rejects.toThrow("ciphertext");
+  await expect(s3Target({}, copy.scope, run).put({ path: "b" }, await source.read("b"))).rejects.toThrow("ciphertext");
 
   // A restore does not undo a rotation.
   const { file } = await fs.stat("saved/b");
