@@ -17,7 +17,7 @@ import { holdsFiles } from "../import/bucket-settings.js";
 import { leavesUncovered, uncoveredInCluster } from "../uncovered-denials.js";
 import type { Snapshot } from "./format.js";
 import type { Restoration } from "./restoration.js";
-import { hasBlock, isInterimPolicy, missingStatements } from "./restore-policy.js";
+import { hasBlock, isInterimPolicy, missingStatements, publishesMore } from "./restore-policy.js";
 import { takesSavedSettings } from "./restore-settings.js";
 
 interface AccessFacts {
@@ -95,14 +95,23 @@ function exposureOf(
   ];
   if (title !== undefined) return `${title} has a Deny for ${name} that does not cover ${bucket} here`;
   if (isInternalBucket(name)) return `${name} is only for operators`;
-  if (kept && opennessOf(kept, bucket) > opennessOf(documents, name)) return `${bucket} is more public than the backup`;
+  const isMorePublic =
+    kept &&
+    (publishesMore(kept, documents, { from: name, to: bucket }) ||
+      (allowsPublicAcls(kept) && !isPublic(documents, name)));
+  if (isMorePublic) return `${bucket} is more public than the backup`;
   if (kept && !hasBlock(kept, documents)) return `${bucket} lacks the saved public access block`;
   return named || bucket === name ? undefined : `only an operator can tell whether a policy has a Deny for ${name}`;
 }
 
-/** ACLs open only the files that have one, whereas a policy may open all. */
-function opennessOf({ policy, acl, publicAccessBlock: block }: BucketSettings, bucket: string): number {
-  if (policy !== undefined && !block?.restrictPublicBuckets && isPolicyPublic(policy, bucket)) return 2;
-  const areAclsPublic = block ? !block.ignorePublicAcls : acl !== undefined;
-  return areAclsPublic ? 1 : 0;
+function isPublic(settings: BucketSettings, bucket: string): boolean {
+  const { policy, publicAccessBlock: block } = settings;
+  return (
+    allowsPublicAcls(settings) ||
+    (policy !== undefined && !block?.restrictPublicBuckets && isPolicyPublic(policy, bucket))
+  );
+}
+
+function allowsPublicAcls({ acl, publicAccessBlock: block }: BucketSettings): boolean {
+  return block ? !block.ignorePublicAcls : acl !== undefined;
 }

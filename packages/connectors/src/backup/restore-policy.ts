@@ -8,8 +8,10 @@ import {
   compileStoredPolicy,
   isBasicPolicy,
   isCovered,
+  isPolicyPublic,
   QuorumError,
   type Statement,
+  withStatements,
   type WrittenStatement,
   writtenStatements,
 } from "@quorumfs/core";
@@ -56,9 +58,20 @@ export function policyOfCopy(policy: string | undefined, names: Names): string |
 
 /** The statements of the saved policy that the present one does not cover, under the target's name. */
 export function missingStatements(saved: BucketSettings, present: BucketSettings, names: Names): WrittenStatement[] {
-  const renamed = saved.policy && JSON.stringify(JSON.parse(saved.policy.trim(), renaming(names)));
   const statements = writtenStatements(present.policy);
-  return writtenStatements(renamed).filter((one) => !isCovered(one, statements));
+  return renamedStatements(saved, names).filter((one) => !isCovered(one, statements));
+}
+
+/** Whether the present policy opens something to everybody that the saved one does not. */
+export function publishesMore(present: BucketSettings, saved: BucketSettings, names: Names): boolean {
+  if (present.publicAccessBlock?.restrictPublicBuckets) return false;
+  const statements = saved.publicAccessBlock?.restrictPublicBuckets ? [] : renamedStatements(saved, names);
+  const added = writtenStatements(present.policy).filter((one) => !isCovered(one, statements));
+  return added.length > 0 && isPolicyPublic(withStatements(present.policy, added), names.to);
+}
+
+function renamedStatements({ policy }: BucketSettings, names: Names): WrittenStatement[] {
+  return writtenStatements(policy && JSON.stringify(JSON.parse(policy.trim(), renaming(names))));
 }
 
 /** Whether the present public access block blocks all that the saved one does. */
