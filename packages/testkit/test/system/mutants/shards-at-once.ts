@@ -44,8 +44,8 @@ export const mutants = [
     "new shards leave the reserve alone",
     "nearlyFull",
     "datanode/src/store/chunks/chunk-writer.ts",
-    "key.shard !== undefined && !sender.fromClient",
-    "key.shard !== undefined",
+    'sender.fromClient ? "new"',
+    'sender.fromClient ? (key.shard === undefined ? "new" : "shrinking")',
   ],
   [
     "a node's pieces of one chunk have the same content",
