@@ -785,6 +785,7 @@ export {
 } from "./versions/version-listing.js";
 export { bisect } from "./bisect.js";
 export { groupBy } from "./group-by.js";
+export { withoutUndefined } from "./without-undefined.js";
 export type { ByteSink, ByteSource } from "./byte-source.js";
 export {
   allowedLosses,

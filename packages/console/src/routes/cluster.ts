@@ -1,4 +1,4 @@
-import { invalidArgument } from "@quorumfs/core";
+import { invalidArgument, withoutUndefined } from "@quorumfs/core";
 import { toJson } from "@quorumfs/client";
 import type { ClusterView, EventPage, LayoutView } from "../api/index.js";
 import { severities } from "../api/values.js";
@@ -35,9 +35,7 @@ export const clusterRoutes: Routes = {
     ).events({
       limit: query.whole("limit", eventsMax) ?? initialEventCount,
       kinds: query.list("kinds").slice(0, kindsMax),
-      ...(before !== undefined && { before }),
-      ...(node !== undefined && { node }),
-      ...(minimumSeverity !== undefined && { severity: minimumSeverity }),
+      ...withoutUndefined({ before, node, severity: minimumSeverity }),
       signal,
     });
     return { events: page.events.map((event) => toJson(event)), more: page.more };

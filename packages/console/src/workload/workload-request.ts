@@ -1,4 +1,4 @@
-import { checkBucketName, invalidArgument, isInternalBucket } from "@quorumfs/core";
+import { checkBucketName, invalidArgument, isInternalBucket, withoutUndefined } from "@quorumfs/core";
 import type { WorkloadRequest } from "../api/index.js";
 import { distributions, workloadModes } from "../api/values.js";
 import { Fields } from "@quorumfs/service/http";
@@ -39,8 +39,7 @@ export function workloadRequest(body: unknown): WorkloadRequest {
   const bucket = fields.text("bucket");
   if (bucket !== undefined && isInternalBucket(checkBucketName(bucket)))
     throw invalidArgument("a workload cannot run in an internal bucket");
-  return withoutUndefined({
-    mode,
+  const given = withoutUndefined({
     operations: fields.whole("operations", operationsMax),
     durationSeconds: fields.whole("durationSeconds", durationSecondsMax),
     ratePerSecond,
@@ -51,27 +50,7 @@ export function workloadRequest(body: unknown): WorkloadRequest {
     bucket,
     verify: fields.flag("verify"),
   });
-}
-
-type Sparse<T> = { readonly [Key in keyof T]: T[Key] | undefined };
-
-function withoutUndefined(
-  request: Sparse<Required<WorkloadRequest>> & { readonly mode: WorkloadRequest["mode"] },
-): WorkloadRequest {
-  const { mode, operations, durationSeconds, ratePerSecond, concurrency, files, size, distribution, bucket, verify } =
-    request;
-  return {
-    mode,
-    ...(operations !== undefined && { operations }),
-    ...(durationSeconds !== undefined && { durationSeconds }),
-    ...(ratePerSecond !== undefined && { ratePerSecond }),
-    ...(concurrency !== undefined && { concurrency }),
-    ...(files !== undefined && { files }),
-    ...(size !== undefined && { size }),
-    ...(distribution !== undefined && { distribution }),
-    ...(bucket !== undefined && { bucket }),
-    ...(verify !== undefined && { verify }),
-  };
+  return { mode, ...given };
 }
 
 /** The generator's command line. */

@@ -1,6 +1,6 @@
 /** A bucket's lifecycle rules, translated between S3's document and the cluster's. The SuperNode applies them. */
 import { hash } from "node:crypto";
-import { type LifecycleRule, s3BucketRules, storedS3BucketRules } from "@quorumfs/core";
+import { type LifecycleRule, s3BucketRules, storedS3BucketRules, withoutUndefined } from "@quorumfs/core";
 import { isoTime } from "@quorumfs/platform";
 import { secondsOfDate } from "../http/adapters/http-date.js";
 import type { Answer, AnswerHeaders } from "../http/answer.js";
@@ -166,11 +166,6 @@ function numberIn(parent: XmlElement | undefined, name: string): number | undefi
   const digits = singleChild(parent, name)?.value.trim();
   if (digits !== undefined && !/^-?\d+$/.test(digits)) throw malformed();
   return digits === undefined ? undefined : Number(digits);
-}
-
-function withoutUndefined<Fields extends object>(fields: Fields) {
-  const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(defined) as { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
 }
 
 function ruleXml(rule: LifecycleRule): string {
