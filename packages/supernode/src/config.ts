@@ -7,6 +7,7 @@ import {
   parseEndpoint,
   partitionCount,
   replicasToSurvive,
+  requireWholeNumber,
   survivesMax,
   parseKeepDuration,
 } from "@quorumfs/core";
@@ -113,30 +114,30 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
     lifecycleDayMs: dayMs,
     ...given,
   };
-  requireWholeNumber("port", config.port, { min: 0, max: 65_535 });
-  requireWholeNumber("number of partitions", config.partitions, { min: 1, max: partitionCount });
-  requireWholeNumber("number of initial nodes", config.initialNodes, { min: 0, max: nodesMax });
-  requireWholeNumber("time until a node is suspect, in ms,", config.suspectAfterMs, { min: 1, max: 60_000 });
-  requireWholeNumber("time until a node is down, in ms,", config.downAfterMs, {
+  requireWholeNumber("the port", config.port, { min: 0, max: 65_535 });
+  requireWholeNumber("the number of partitions", config.partitions, { min: 1, max: partitionCount });
+  requireWholeNumber("the number of initial nodes", config.initialNodes, { min: 0, max: nodesMax });
+  requireWholeNumber("the time until a node is suspect, in ms,", config.suspectAfterMs, { min: 1, max: 60_000 });
+  requireWholeNumber("the time until a node is down, in ms,", config.downAfterMs, {
     min: config.suspectAfterMs,
     max: 600_000,
   });
-  requireWholeNumber("time until a node is dead, in ms,", config.deadAfterMs, { min: 0, max: 30 * 24 * 3_600_000 });
-  requireWholeNumber("time until a node may move, in ms,", config.movedAfterMs ?? 0, { min: 0, max: 600_000 });
+  requireWholeNumber("the time until a node is dead, in ms,", config.deadAfterMs, { min: 0, max: 30 * 24 * 3_600_000 });
+  requireWholeNumber("the time until a node may move, in ms,", config.movedAfterMs ?? 0, { min: 0, max: 600_000 });
   if (config.deadAfterMs !== 0 && config.deadAfterMs < config.downAfterMs) {
     throw invalidArgument(
       `the time until a node is dead must be at least the time until it is down, ${config.downAfterMs} ms`,
     );
   }
-  requireWholeNumber("interval of loads in ms", config.loadsEveryMs, { min: 1, max: 60_000 });
-  requireWholeNumber("timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
-  requireWholeNumber("length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
+  requireWholeNumber("the interval of loads in ms", config.loadsEveryMs, { min: 1, max: 60_000 });
+  requireWholeNumber("the timeout of deletions in ms", config.deletionTimeoutMs, { min: 1, max: 600_000 });
+  requireWholeNumber("the length of a lifecycle day in ms", config.lifecycleDayMs, { min: 100, max: dayMs });
   if (config.replicas !== 0) checkQuorum({ replicas: config.replicas, read: config.replicas, write: config.replicas });
   if (config.initialNodes > 1 && config.initialNodes < config.replicas) {
     throw invalidArgument(`${config.initialNodes} DataNodes cannot hold ${config.replicas} replicas of a file`);
   }
   const { survives = 0 } = config;
-  requireWholeNumber("number of failures to survive", survives, { min: 0, max: survivesMax });
+  requireWholeNumber("the number of failures to survive", survives, { min: 0, max: survivesMax });
   if (!config.isSurvivesImplied && config.replicas !== 0 && config.replicas < replicasToSurvive(survives)) {
     throw invalidArgument(`--survive ${survives} needs --replicas ${replicasToSurvive(survives)} or more`);
   }
@@ -147,16 +148,12 @@ export function superNodeConfig(given: Partial<SuperNodeConfig> = {}): SuperNode
 function checkGroupSettings(config: SuperNodeConfig): void {
   const { advertise = "", join = [], spare, generation = 0, reseedFrom, reseedLost = [] } = config;
   for (const address of advertise === "" ? join : [advertise, ...join]) parseEndpoint(address);
-  requireWholeNumber("generation", generation, { min: 0, max: 1_000_000 });
-  for (const node of reseedLost) requireWholeNumber("number of a lost DataNode", node, { min: 1, max: 0xffff_ffff });
+  requireWholeNumber("the generation", generation, { min: 0, max: 1_000_000 });
+  for (const node of reseedLost)
+    requireWholeNumber("the number of a lost DataNode", node, { min: 1, max: 0xffff_ffff });
   if (reseedLost.length > 0 && reseedFrom.length === 0) throw invalidArgument("--reseed-lost needs --reseed-from");
   if (spare && join.length === 0) throw invalidArgument("--spare needs --join");
   if (generation !== 0 && reseedFrom.length === 0) throw invalidArgument("--generation needs --reseed-from");
-}
-
-function requireWholeNumber(what: string, value: number, range: { readonly min: number; readonly max: number }): void {
-  if (Number.isInteger(value) && value >= range.min && value <= range.max) return;
-  throw invalidArgument(`the ${what} must be a whole number from ${range.min} to ${range.max}, got ${value}`);
 }
 
 /** The flags of the command line, which can also be set in the environment or a file. */

@@ -1,5 +1,4 @@
-import type { QuorumError } from "@quorumfs/core";
-import type { LocalFile } from "../transfer/local-file.js";
+import type { LocalFile, ProblemEntry } from "../transfer/local-file.js";
 
 /** Files below a local directory, or below a path in a bucket. */
 export type Side =
@@ -24,13 +23,4 @@ export type RemoteTreeFile = {
 
 export type TreeFile = LocalTreeFile | RemoteTreeFile;
 
-export type TreeEntry =
-  | { readonly kind: "file"; readonly file: TreeFile }
-  /** Not a regular file, or not accessible. `relative` is undefined if the name is unknown or not valid UTF-8. */
-  | {
-      readonly kind: "problem";
-      readonly relative: string | undefined;
-      readonly problem: QuorumError;
-      /** Whether it is a socket, a pipe or a device. */
-      readonly isSpecial?: boolean;
-    };
+export type TreeEntry = { readonly kind: "file"; readonly file: TreeFile } | ProblemEntry;

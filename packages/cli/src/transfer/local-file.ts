@@ -18,17 +18,17 @@ export interface LocalFile extends FileStamp {
   readonly mode: number;
 }
 
-/** The result of a search for local files: a file, or something that cannot be uploaded. */
-export type LocalEntry =
-  | { readonly kind: "file"; readonly file: LocalFile }
-  /** `relative` is undefined if the name is not valid UTF-8. */
-  | {
-      readonly kind: "problem";
-      readonly relative: string | undefined;
-      readonly problem: QuorumError;
-      /** A socket, pipe or device, which can never be uploaded. */
-      readonly isSpecial?: boolean;
-    };
+/** What a search for files has found that is not a regular file, or not accessible. */
+export interface ProblemEntry {
+  readonly kind: "problem";
+  /** Undefined if the name is unknown or not valid UTF-8. */
+  readonly relative: string | undefined;
+  readonly problem: QuorumError;
+  /** A socket, pipe or device, which can never be uploaded. */
+  readonly isSpecial?: boolean;
+}
+
+export type LocalEntry = { readonly kind: "file"; readonly file: LocalFile } | ProblemEntry;
 
 /** How to treat symbolic links in directories. */
 export type Links = (typeof linksChoices)[number];

@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { invalidArgument, QuorumError } from "@quorumfs/core";
+import { invalidArgument, QuorumError, unlessThrown } from "@quorumfs/core";
 import { DiskKey, lockFile, LockHeld, privateFile } from "@quorumfs/platform";
 import { formatLogin, type Login, parseLogin } from "@quorumfs/security";
 import type { LoginUpdate } from "../login-renewal.js";
@@ -15,12 +15,8 @@ const lockPauseMs = 100;
 /** Undefined for a user without a home directory, such as a container's uid that is not in /etc/passwd. */
 function configDirectory(): string | undefined {
   if (process.env["XDG_CONFIG_HOME"]) return process.env["XDG_CONFIG_HOME"];
-  try {
-    const home = homedir();
-    return home === "" ? undefined : join(home, ".config");
-  } catch {
-    return undefined;
-  }
+  const home = unlessThrown(homedir);
+  return home ? join(home, ".config") : undefined;
 }
 
 /**

@@ -3,6 +3,7 @@ import {
   comparePaths,
   gapOfFile,
   gapWithin,
+  ignore,
   inlineBytesMax,
   type ListingGap,
   ListingGaps,
@@ -79,11 +80,8 @@ async function areEqual(calls: FileCalls, [a, b]: [FileInfo, FileInfo], call: Op
     return false;
   if (a.version === b.version || a.size <= inlineBytesMax) return true;
   const read = ({ name }: FileInfo) => calls.get(name, { ...call, ciphertext: true });
-  try {
-    const [one, other] = await Promise.all([read(a), read(b)]);
-    return "manifest" in one && "manifest" in other && isDeepStrictEqual(one.manifest, other.manifest);
-  } catch (thrown) {
-    if (["not_found", "permission_denied", "corrupt"].includes(QuorumError.from(thrown).code)) return false;
-    throw thrown;
-  }
+  const both = await Promise.all([read(a), read(b)]).catch(ignore("not_found", "permission_denied", "corrupt"));
+  if (!both) return false;
+  const [one, other] = both;
+  return "manifest" in one && "manifest" in other && isDeepStrictEqual(one.manifest, other.manifest);
 }

@@ -1,5 +1,5 @@
 /** `ALIAS/BUCKET/KEY`, and the requests that the commands send there. */
-import { type ByteSource, invalidArgument, isRecord, parseIsoTime, QuorumError } from "@quorumfs/core";
+import { type ByteSource, invalidArgument, isRecord, parseIsoTime, QuorumError, unlessThrown } from "@quorumfs/core";
 import { readSmallStream, systemClock, systemRandom } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
 import { S3Probe } from "../replicate/s3-probe.js";
@@ -215,12 +215,8 @@ export function decodeKey(text: string): string {
 }
 
 export function adminErrorOf(thrown: unknown): { readonly code?: string; readonly message?: string } {
-  try {
-    const { Code, Message } = recordOf(S3Refusal.of(thrown)?.text ?? "");
-    return typeof Code === "string" && typeof Message === "string" ? { code: Code, message: Message } : {};
-  } catch {
-    return {};
-  }
+  const { Code, Message } = unlessThrown(() => recordOf(S3Refusal.of(thrown)?.text ?? "")) ?? {};
+  return typeof Code === "string" && typeof Message === "string" ? { code: Code, message: Message } : {};
 }
 
 /** @throws SyntaxError */

@@ -54,10 +54,9 @@ export class Backlog {
   }
 
   add(task: PendingTask): void {
-    const entry = this.#entries.get(task.path) ?? { ...task, failures: 0 };
+    const entry = this.#entries.getOrInsert(task.path, { ...task, failures: 0 });
     entry.proof = strongerProof(entry.proof, task.proof);
     entry.sinceMs = Math.min(entry.sinceMs, task.sinceMs);
-    this.#entries.set(task.path, entry);
     if (this.#running.has(entry)) entry.changedAgainAtMs = Math.min(entry.changedAgainAtMs ?? Infinity, task.sinceMs);
     else this.#enqueue(entry);
   }

@@ -96,8 +96,6 @@ export class S3Probe {
   }
 
   async #keysIn(prefix: string): Promise<readonly string[]> {
-    const keys: string[] = [];
-    for await (const { key } of this.#s3.list({ prefix })) keys.push(key);
-    return keys;
+    return Array.fromAsync(this.#s3.list({ prefix }), ({ key }) => key);
   }
 }

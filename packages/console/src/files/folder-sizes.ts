@@ -15,10 +15,9 @@ export async function folderSizes(
   const state = client.state({ ...query, limit: filesMax });
   for await (const file of state) {
     const path = file.path.slice(0, file.path.indexOf("/", prefix.length) + 1) || prefix;
-    const sum = sums.get(path) ?? { path, files: 0, bytes: 0 };
+    const sum = sums.getOrInsert(path, { path, files: 0, bytes: 0 });
     sum.files += 1;
     sum.bytes += file.size;
-    sums.set(path, sum);
   }
   const { files = 0, bytes = 0, unreachable = [] } = state.summary ?? {};
   const folders = [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, foldersShown);

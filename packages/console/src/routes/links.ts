@@ -8,6 +8,7 @@ import type { FileInfo, Login } from "@quorumfs/client";
 import {
   envelopeOf,
   hasEnvelope,
+  ignore,
   invalidArgument,
   ipAddressIn,
   isLocalAddress,
@@ -86,13 +87,9 @@ export function shareRoutes(options: {
 
 /** A link may name a file that does not exist yet, or that a policy opens only to links. */
 async function encryptedFileOf(context: RequestContext): Promise<FileInfo | undefined> {
-  try {
-    const { file } = await (await context.client()).stat(fileNameOf(context), { signal: context.signal });
-    return hasEnvelope(file) ? file : undefined;
-  } catch (thrown) {
-    if (!["not_found", "permission_denied"].includes(QuorumError.from(thrown).code)) throw thrown;
-    return undefined;
-  }
+  const stat = async () => (await context.client()).stat(fileNameOf(context), { signal: context.signal });
+  const found = await stat().catch(ignore("not_found", "permission_denied"));
+  return found && hasEnvelope(found.file) ? found.file : undefined;
 }
 
 export interface LinkRoutesOptions {

@@ -1,5 +1,6 @@
 /** Notification rules: which changes of a bucket go to which target. `quorumfs notify serve` sends them. */
 import { checkRules, ensure, isListOf } from "../access/document-checks.js";
+import { unlessThrown } from "../errors/unless-thrown.js";
 import { prefixCovers } from "../file/path-scope.js";
 
 /**
@@ -96,11 +97,7 @@ function covers(events: readonly string[], type: "put" | "delete"): boolean {
 
 /** S3 wants filters encoded like the keys in its events, and MinIO takes them literally. Rules for either work. */
 function readingsOf(filter: string): readonly string[] {
-  try {
-    return [filter, decodeURIComponent(filter.replaceAll("+", " "))];
-  } catch {
-    return [filter];
-  }
+  return unlessThrown(() => [filter, decodeURIComponent(filter.replaceAll("+", " "))]) ?? [filter];
 }
 
 /** The target's ARN, in the format that MinIO's clients use. */

@@ -66,9 +66,8 @@ export class NameGuard {
 
   #remember(directory: string, names: readonly string[]): void {
     if (!this.#names.has(directory) && this.#names.size >= directoriesMax) this.#names.clear();
-    const known = this.#names.get(directory) ?? new Set();
+    const known = this.#names.getOrInsertComputed(directory, () => new Set());
     for (const name of names) known.add(name);
-    this.#names.set(directory, known);
   }
 
   #collision(segments: readonly string[], existing: string): Error {

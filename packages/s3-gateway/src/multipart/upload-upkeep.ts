@@ -6,7 +6,7 @@
 import { backOffMs, type Clock, type Log, noop, QuorumError, type Random, s3UploadRecords } from "@quorumfs/core";
 import type { QuorumFs } from "@quorumfs/client";
 import type { BucketNames } from "../buckets/bucket-names.js";
-import type { ListedUpload, StoredPart, UploadRecords } from "./upload-records.js";
+import type { ListedUpload, UploadRecords } from "./upload-records.js";
 
 export interface UploadUpkeepOptions {
   readonly fs: QuorumFs;
@@ -87,8 +87,7 @@ export class UploadUpkeep {
     const { fs, buckets, uploads, log } = this.#options;
     const { bucketId, key, uploadId, initiatedAt } = upload;
     try {
-      const parts: StoredPart[] = [];
-      for await (const part of uploads.parts(uploadId)) parts.push(part);
+      const parts = await Array.fromAsync(uploads.parts(uploadId));
       const lastActivityMs = Math.max(initiatedAt.getTime(), ...parts.map(({ modifiedAt }) => modifiedAt.getTime()));
       const bucket = (await buckets.list()).find(({ id }) => id === bucketId);
       if (lastActivityMs < abandonedBeforeMs) {

@@ -12,7 +12,7 @@
 import { Buffer } from "node:buffer";
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { crcBefore, flippedBit, isSingleBit } from "../journal/flipped-bit.js";
+import { crcBefore, flip, flippedBit, isSingleBit } from "../journal/flipped-bit.js";
 import { algorithm, type DataKeys, derivedKey, nonceBytes, saltBytes, tagBytes } from "./data-keys.js";
 
 const offsets = { key: 0, salt: 2, counter: 18, text: 24 } as const;
@@ -154,10 +154,6 @@ function nonceOf(row: Buffer): Buffer {
   const nonce = Buffer.alloc(nonceBytes);
   row.copy(nonce, 0, offsets.counter, offsets.text);
   return nonce;
-}
-
-function flip(bytes: Buffer, bit: number): void {
-  bytes[bit >>> 3] = (bytes[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
 }
 
 export function keyNumberOf(row: Uint8Array): number {

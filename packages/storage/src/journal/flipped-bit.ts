@@ -49,6 +49,10 @@ export function crcBefore(bytes: Uint8Array, checksum: number): number {
   return ~register >>> 0;
 }
 
+export function flip(bytes: Uint8Array, bit: number): void {
+  bytes[bit >>> 3] = (bytes[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+}
+
 /** Whether exactly one bit is set. */
 export function isSingleBit(number: number): boolean {
   return number !== 0 && (number & (number - 1)) === 0;
@@ -73,7 +77,7 @@ export function differsByOneBitAt(a: Uint8Array, b: Uint8Array, offset: number):
 export function keysOneBitAway(key: Uint8Array): readonly Buffer[] {
   return Array.from({ length: key.length * 8 }, (_, bit) => {
     const candidate = Buffer.from(key);
-    candidate[bit >>> 3] = (candidate[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+    flip(candidate, bit);
     return candidate;
   });
 }

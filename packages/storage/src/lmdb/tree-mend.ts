@@ -10,6 +10,7 @@
  * Neither are two wrong bits.
  */
 import type { Buffer } from "node:buffer";
+import { flip } from "../journal/flipped-bit.js";
 import { findTreeDamage, type PageFile } from "./tree-check.js";
 import {
   type PageExpectation,
@@ -163,8 +164,4 @@ export function withFlipped(file: PageFile, { page: flipped, bit }: FileBit): Pa
       return bytes;
     },
   };
-}
-
-function flip(bytes: Buffer, bit: number): void {
-  bytes[bit >>> 3] = (bytes[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
 }

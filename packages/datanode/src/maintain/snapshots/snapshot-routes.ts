@@ -124,10 +124,9 @@ function spaceOf(entries: readonly ListedFile[], snapshots: readonly Snapshot[])
     const { original } = blockOf(value);
     const showing = original ? snapshots.filter(({ epoch }) => isWithin(epoch, original)) : [];
     for (const { name } of showing) {
-      const sum = space.get(name) ?? { heldBytes: 0, exclusiveBytes: 0 };
+      const sum = space.getOrInsert(name, { heldBytes: 0, exclusiveBytes: 0 });
       sum.heldBytes += value.size;
       if (showing.length === 1) sum.exclusiveBytes += value.size;
-      space.set(name, sum);
     }
   }
   return space;

@@ -1,7 +1,7 @@
 /** `quorumfs salvage`: the files of stopped or broken DataNodes as plain files, without a cluster. */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type CancelSignal, QuorumError } from "@quorumfs/core";
+import { type CancelSignal, QuorumError, unlessThrown } from "@quorumfs/core";
 import { localError, readKey } from "@quorumfs/platform";
 import { Bucket } from "@quorumfs/proto";
 import {
@@ -215,12 +215,6 @@ function bucketNamesIn(
 
 /** Changes with every commit of a running node. */
 function stampOf({ directory }: { readonly directory: string }): string {
-  const timeOf = (name: string) => {
-    try {
-      return statSync(join(directory, name)).mtimeMs;
-    } catch {
-      return 0;
-    }
-  };
+  const timeOf = (name: string) => unlessThrown(() => statSync(join(directory, name)).mtimeMs) ?? 0;
   return ["journal-0", "journal-1"].map(timeOf).join();
 }

@@ -42,6 +42,6 @@ function parse(path: string): unknown {
  *
  * @throws QuorumError `invalid_argument` if it is no such text, or larger than `bytesMax`, by default 1 MiB
  */
-export function readTextFile(path: string, bytesMax?: number): string {
-  return decodeText(readSmallFileSync(path, bytesMax), path);
+export function readTextFile(path: string): string {
+  return decodeText(readSmallFileSync(path), path);
 }
