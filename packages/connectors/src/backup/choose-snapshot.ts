@@ -2,9 +2,9 @@
  * Chooses the snapshot for a command that names none. The newest is not always the one that is meant: it may have a
  * single bucket, or be the first backup of the empty server that has replaced the lost one.
  */
-import { countText, formatBytes, QuorumError, refused } from "@quorumfs/core";
+import { corrupt, countText, formatBytes, QuorumError, refused } from "@quorumfs/core";
 import type { Snapshot } from "./format.js";
-import { corruptError, notFoundError, type Repository, rethrowUnlessCorrupt, summaryOf } from "./repository.js";
+import { notFoundError, type Repository, rethrowUnlessCorrupt, summaryOf } from "./repository.js";
 
 interface Candidate {
   readonly id: string;
@@ -25,7 +25,7 @@ export async function chooseSnapshot(
   for (const name of id === undefined ? await repository.snapshots() : [await repository.findSnapshot(id)]) {
     const snapshot = await repository.readSnapshot(name).catch(rethrowUnlessCorrupt);
     if (snapshot instanceof QuorumError) {
-      if (candidates.length === 0) throw corruptError(`${snapshot.message}; choose another with --snapshot`);
+      if (candidates.length === 0) throw corrupt(`${snapshot.message}; choose another with --snapshot`);
       damaged.push(`${name.id} is damaged`);
     } else if (bucket === undefined || snapshot.buckets.some((one) => one.name === bucket)) {
       if (!candidates.some((newer) => supersedes(newer.snapshot, snapshot, bucket)))

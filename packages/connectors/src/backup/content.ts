@@ -1,11 +1,11 @@
 /** Reads file content from its packs. */
-import { type ByteSource, noop, Semaphore } from "@quorumfs/core";
+import { type ByteSource, corrupt, noop, Semaphore } from "@quorumfs/core";
 import { free, hashed, streamingHash } from "@quorumfs/platform";
 import type { LRUCache } from "lru-cache";
 import { inParallel } from "../in-parallel.js";
 import { type Entry, packBytesMax } from "./format.js";
 import { packsAtOnce } from "./pack-writer.js";
-import { corruptError, packName } from "./repository.js";
+import { packName } from "./repository.js";
 import type { BackupRun } from "./run.js";
 
 export const recentPacksMax = 2;
@@ -26,7 +26,7 @@ export interface ReadContentsOptions {
 
 /** @param digest of the stored bytes */
 export function requireDigest(entry: Entry, digest: string): void {
-  if (digest !== (entry.sealed ?? entry).sha256) throw corruptError("its bytes in the backup are damaged");
+  if (digest !== (entry.sealed ?? entry).sha256) throw corrupt("its bytes in the backup are damaged");
 }
 
 /** Whether the entry's stored bytes are exactly one pack, so that its name is their digest. */
@@ -60,7 +60,7 @@ export async function readContents(
           loading = next && load(next.pack);
           loading?.catch(noop);
           const bytes = packBytes?.subarray(offset, offset + length);
-          if (bytes?.length !== length) throw corruptError(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
+          if (bytes?.length !== length) throw corrupt(`${packName(pack)} is ${bytes ? "too short" : "missing"}`);
           // In one fragment, which a put copies only once.
           lent.add(bytes);
           await sink(bytes);

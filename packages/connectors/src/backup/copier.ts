@@ -7,6 +7,7 @@ import {
   type ByteSource,
   comparePaths,
   type CopyJudgement,
+  corrupt,
   countText,
   gapError,
   hasEnvelope,
@@ -26,7 +27,7 @@ import { type Entry, type History, packBytesMax, type Page, type SavedBucket, to
 import { type ListedFile, listHistories, listHistoriesAt } from "./listing.js";
 import type { Lock } from "./lock.js";
 import { hasOwnPacks, packsAtOnce, PackWriter } from "./pack-writer.js";
-import { corruptError, type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
+import { type Repository, rethrowUnlessCorrupt, sha256 } from "./repository.js";
 import { type BackupRun, countSkipped } from "./run.js";
 import type { ContentKey } from "./sealed-content.js";
 
@@ -286,7 +287,7 @@ export class Copier {
     const add = (content: ByteSource) => this.writer.add(content, { size, sha256: known });
     const stored = await downloading(source, add, { checksHash: !hasOwnPacks(size) });
     if (known === undefined || stored.sha256 === known) return stored;
-    throw corruptError(`the content of ${name} does not match its SHA-256`);
+    throw corrupt(`the content of ${name} does not match its SHA-256`);
   }
 
   #addSealed(source: ReadResult, key: ContentKey): Promise<StoredContent> {

@@ -11,10 +11,10 @@ import {
   lossError,
   QuorumError,
 } from "@quorumfs/core";
+import { isoTime } from "@quorumfs/platform";
 import { inParallel } from "../in-parallel.js";
 import { unlessMissing } from "../unless-missing.js";
 import { addPermissionAdvice, saveKeys, type Secrets } from "./access-keys.js";
-import { isoTime } from "./adapters/host.js";
 import { saveAppliedFiles } from "./applied-files.js";
 import { Copier } from "./copier.js";
 import {

@@ -1,8 +1,16 @@
 /** Reads one file from a backup, without a cluster. */
-import { type ByteSource, comparePaths, gapOfFile, gapsOverlap, hasEnvelope, QuorumError } from "@quorumfs/core";
+import {
+  type ByteSource,
+  comparePaths,
+  corrupt,
+  gapOfFile,
+  gapsOverlap,
+  hasEnvelope,
+  QuorumError,
+} from "@quorumfs/core";
 import { chooseSnapshot } from "./choose-snapshot.js";
 import { readContents } from "./content.js";
-import { corruptError, Repository } from "./repository.js";
+import { Repository } from "./repository.js";
 import type { BackupRun } from "./run.js";
 import { ContentKey, keyRefusal, openedContent } from "./sealed-content.js";
 
@@ -30,11 +38,11 @@ export async function extractFile(
   const entry = page && (await repository.readPage(page)).findLast((version) => version.path === path);
   const advice = "choose another with --snapshot";
   if (!entry && saved?.gaps?.some((gap) => gapsOverlap(gap, gapOfFile(path))))
-    throw corruptError(`${name} may have been lost before snapshot ${id} was made; ${advice}`);
+    throw corrupt(`${name} may have been lost before snapshot ${id} was made; ${advice}`);
   if (!entry || entry.deleteMarker) {
     throw new QuorumError({ code: "not_found", message: `snapshot ${id} has no file ${name}; ${advice}` });
   }
-  if (entry.error !== undefined) throw corruptError(`${name} was unreadable when snapshot ${id} was made; ${advice}`);
+  if (entry.error !== undefined) throw corrupt(`${name} was unreadable when snapshot ${id} was made; ${advice}`);
   if (hasEnvelope(entry)) {
     const message = `${name} is encrypted, and no backup has its key; use \`quorumfs backup restore\``;
     throw new QuorumError({ code: "precondition_failed", message });

@@ -2,20 +2,13 @@
  * Removes snapshots, then everything that the remaining ones do not need. An interruption leaves only unused objects.
  */
 import { isDeepStrictEqual } from "node:util";
-import { countText, dayMs, formatBytes, noop, QuorumError, refused } from "@quorumfs/core";
+import { corrupt, countText, dayMs, formatBytes, noop, QuorumError, refused } from "@quorumfs/core";
 import { inParallel } from "../in-parallel.js";
 import { dateOf } from "./adapters/host.js";
 import { type BucketIndex, isWhole, type Snapshot } from "./format.js";
 import { isFull, type Lock, requireNoConflictingLock, withLock } from "./lock.js";
 import type { Backend } from "./backend.js";
-import {
-  corruptError,
-  draftPattern,
-  rethrowUnlessCorrupt,
-  receiptName,
-  Repository,
-  type SnapshotName,
-} from "./repository.js";
+import { draftPattern, rethrowUnlessCorrupt, receiptName, Repository, type SnapshotName } from "./repository.js";
 import { type BackupRun } from "./run.js";
 
 const objectPattern = /^(?:packs|index)\/[\da-f]{2}\/([\da-f]{64})(?:\.jsonl\.gz)?$/;
@@ -146,7 +139,7 @@ async function planOf(run: BackupRun, repository: Repository, options: PruneOpti
   for (const name of allSnapshots) {
     const stays = !options.snapshots.includes(name.id) && (await markIfKept(name).catch(rethrowUnlessCorrupt));
     if (stays instanceof QuorumError) {
-      throw corruptError(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
+      throw corrupt(`nothing was pruned, since ${stays.message}; to remove snapshot ${name.id}, name it`);
     }
     if (!stays) removed.push(name);
   }

@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { invalidArgument, noop, QuorumError, type Random } from "@quorumfs/core";
-import { dateOf, isoTime } from "./adapters/host.js";
+import { corrupt, invalidArgument, noop, QuorumError, type Random, unlessThrown } from "@quorumfs/core";
+import { isoTime } from "@quorumfs/platform";
+import { dateOf } from "./adapters/host.js";
 import {
   type BucketIndex,
   type Entry,
@@ -42,10 +43,6 @@ export function sha256(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-export function corruptError(message: string): QuorumError {
-  return new QuorumError({ code: "corrupt", message });
-}
-
 export function notFoundError(message: string): QuorumError {
   return new QuorumError({ code: "not_found", message });
 }
@@ -79,7 +76,7 @@ export class Repository {
       throw new QuorumError({ code: "not_found", message: `${backend.url} is not a backup: it has no ${markerName}` });
     }
     const { version, id } = tryParseJson<{ version?: unknown; id?: string }>(marker) ?? {};
-    if (typeof version !== "number" || version < 1) throw corruptError(`${markerName} in ${backend.url} is damaged`);
+    if (typeof version !== "number" || version < 1) throw corrupt(`${markerName} in ${backend.url} is damaged`);
     if (version > formatVersion) throw invalidArgument(`${backend.url} has format ${version}; use a newer quorumfs`);
     return new Repository(backend, id);
   }
@@ -196,7 +193,7 @@ export class Repository {
   async #read(name: string, hash: string): Promise<Buffer> {
     const bytes = await this.#backend.read(name);
     if (bytes && sha256(bytes).startsWith(hash)) return bytes;
-    throw corruptError(`${name} is ${bytes ? "damaged" : "missing"}`);
+    throw corrupt(`${name} is ${bytes ? "damaged" : "missing"}`);
   }
 }
 
@@ -221,11 +218,7 @@ function timeInName({ name }: SnapshotName): number {
 
 /** @returns undefined if the bytes are not valid JSON */
 export function tryParseJson<Value>(bytes: Buffer | undefined): Value | undefined {
-  try {
-    return JSON.parse(bytes?.toString() ?? "") as Value;
-  } catch {
-    return undefined;
-  }
+  return unlessThrown(() => JSON.parse(bytes?.toString() ?? "") as Value);
 }
 
 export type SnapshotSummary = ReturnType<typeof summaryOf>;

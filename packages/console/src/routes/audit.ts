@@ -1,5 +1,5 @@
 import type { AuditEntry, AuditQuery, QuorumFs } from "@quorumfs/client";
-import { checkBucketName, QuorumError, unlessThrown } from "@quorumfs/core";
+import { checkBucketName, QuorumError, succeeds } from "@quorumfs/core";
 import type { AuditEntryView, AuditPage } from "../api/index.js";
 import type { Routes } from "./route.js";
 
@@ -46,12 +46,9 @@ export const auditRoutes: Routes = {
 function meaningsOfPath(text: string | undefined, chosenBucket: string | undefined): readonly AuditQuery[] {
   if (!text) return [{}];
   const [, bucket, prefix = ""] = /^([^/]+)\/(.*)$/s.exec(text) ?? [];
-  const isBucket = bucket !== undefined && (chosenBucket ? bucket === chosenBucket : isBucketName(bucket));
+  const isBucket =
+    bucket !== undefined && (chosenBucket ? bucket === chosenBucket : succeeds(() => checkBucketName(bucket)));
   return [{ prefix: text }, ...(isBucket ? [{ bucket, prefix }] : [])];
-}
-
-function isBucketName(text: string): boolean {
-  return unlessThrown(() => checkBucketName(text)) === text;
 }
 
 async function readEntries({ audit }: QuorumFs, filter: AuditQuery) {

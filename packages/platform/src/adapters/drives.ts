@@ -11,6 +11,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { noop, unlessThrown } from "@quorumfs/core";
 import { driveOf, isBareRoot, isWithin, type Mount, parseFstab, parseMounts } from "../mounts.js";
 import { privateFile } from "./private-file.js";
+import { readOrEmpty } from "./system-limits.js";
 
 /** Set by the image: its two paths for a volume, with a comma between them. */
 export const imageVolumesVariable = "QUORUMFS_IMAGE_VOLUMES";
@@ -50,8 +51,8 @@ interface Note {
 
 /** The mounts and the notes at one moment. Its methods take paths without links, and read a drive only if its root has changed. */
 export class Drives {
-  readonly mounts = parseMounts(textOf("/proc/self/mountinfo"));
-  readonly #fstab = parseFstab(textOf("/etc/fstab"), this.mounts);
+  readonly mounts = parseMounts(readOrEmpty("/proc/self/mountinfo"));
+  readonly #fstab = parseFstab(readOrEmpty("/etc/fstab"), this.mounts);
   readonly #noteDirectories: NoteDirectories;
   readonly #notes: readonly Note[];
 
@@ -171,8 +172,4 @@ function isEmpty(directory: string): boolean {
 
 function namesIn(directory: string): readonly string[] {
   return unlessThrown(() => readdirSync(directory)) ?? [];
-}
-
-function textOf(table: string): string {
-  return unlessThrown(() => readFileSync(table, "utf8")) ?? "";
 }

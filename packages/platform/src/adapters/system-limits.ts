@@ -74,7 +74,8 @@ function groupsAbove(controller: "cpu" | "memory", read: ReadText): readonly str
   });
 }
 
-function readOrEmpty(path: string): string {
+/** The text of a file, or none if it cannot be read. */
+export function readOrEmpty(path: string): string {
   // Most are missing, and an exception costs far more than a look.
   return unlessThrown(() => (existsSync(path) ? readFileSync(path, "utf8") : "")) ?? "";
 }

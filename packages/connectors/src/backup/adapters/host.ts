@@ -29,10 +29,6 @@ export function hasEnded({ pid, namespace }: ProcessIdentity): boolean {
   }
 }
 
-export function isoTime(wallMs: number): string {
-  return new Date(wallMs).toISOString();
-}
-
 export function dateOf(time: string | number): Date {
   return new Date(time);
 }
