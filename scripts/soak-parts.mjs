@@ -21,7 +21,7 @@ export const soakParts = {
   clients: packages("client", "mount"),
   s3: packages("s3-gateway"),
   connectors: packages("connectors", "catalog"),
-  access: packages("core", "security"),
+  access: packages("core", "security", "cli"),
   monitoring: [...packages("console"), "deploy/"],
   daily: testkit("processes/daily"),
   network: testkit("processes/network"),
