@@ -31,7 +31,7 @@ async function uploadInParts(Key, upload) {
 /** Resolves when the nodes hold this many chunks as shards, and no full copies. */
 function untilCoded(chunks) {
   const isCoded = async () => {
-    const loads = (await fs.nodes()).map(({ load }) => ({ fragments: load.chunks, shards: load.coding?.shards ?? 0 }));
+    const loads = (await fs.nodes()).map(({ load }) => ({ pieces: load.chunks, shards: load.coding?.shards ?? 0 }));
     return total(loads, "shards") === width * chunks && total(loads, "pieces") === width * chunks;
   };
   return cluster.waitUntil(`${chunks} chunks are shards`, isCoded);
