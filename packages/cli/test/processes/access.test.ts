@@ -333,7 +333,7 @@ test("neither a restore nor replicate brings hidden files into an open bucket", 
   await output(`backup create ${bench.path("hidden")} payroll diary`);
   const restore = (line: string, run = admin) => run(`backup restore ${bench.path("hidden")} ${line}`);
   expect(await restore("payroll --to in-use")).toMatchObject({ code: 9, err: expect.stringContaining("has a Deny") });
-  expect(await restore("diary --to in-use")).toMatchObject({ code: 9, err: expect.stringContaining("is public") });
+  expect(await restore("diary --to in-use")).toMatchObject({ code: 9, err: expect.stringContaining("more public") });
   await expect(cluster.admin.stat("in-use/a")).rejects.toMatchObject({ code: "not_found" });
   expect(await restore("payroll --to empty --allow-loss settings")).toMatchObject({ code: 0 });
   expect(await reads("intern", "empty/a")).toBe(false);
