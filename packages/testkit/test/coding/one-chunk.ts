@@ -93,7 +93,7 @@ export async function playOneChunk(seed: number) {
     const reconciler = new Reconciler({
       self: { id },
       store,
-      chunks: { pieces: local, has: () => false, owed: { onOwed: noop } },
+      chunks: { room: {}, pieces: local, has: () => false, owed: { onOwed: noop } },
       pieces: { find },
       clock,
       conflicts: { has: () => false },
