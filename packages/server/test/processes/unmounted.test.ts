@@ -70,10 +70,12 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
   }
 
   /** One of three machines, whose drives are in `mnt/NUMBER`. @param pools the drives' names, such as `disk{1...2}` */
-  function startMachine(number: number, ...pools: readonly string[]): Program {
-    const urls = pools.map((pool) => `http://127.0.0.{1...3}/proc/self/cwd/${pool}`);
+  function startMachine(number: number, ...poolsAndFlags: readonly string[]): Program {
+    const args = poolsAndFlags.map((one) =>
+      one.startsWith("--") ? one : `http://127.0.0.{1...3}/proc/self/cwd/${one}`,
+    );
     const own = { WORKING_DIRECTORY: `mnt/${number}`, MINIO_ADDRESS: `127.0.0.${number}:${port + 181}` };
-    return start("server", `server ${urls.join(" ")} --host 127.0.0.${number}`, own);
+    return start("server", `server ${args.join(" ")} --host 127.0.0.${number}`, own);
   }
 
   const allSay = (machines: readonly Program[], text: RegExp) => Promise.all(machines.map((one) => one.said(text)));
@@ -198,7 +200,11 @@ describeIf(canRunContainers, "the right to make namespaces")("without its drive"
     await allSay(second, /disk1 is back/);
     await Promise.all(second.map(({ ended }) => ended));
 
-    await allSay(boot([1, 2]), ready);
+    // Without the third machine, they would wait for an operator.
+    await allSay(
+      [1, 2].map((number) => running.use(startMachine(number, "disk{1...2}", "--witness-wait=0"))),
+      ready,
+    );
     expect(await s3("notes/a")).toBe("milk");
   });
 
