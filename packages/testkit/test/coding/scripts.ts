@@ -29,7 +29,13 @@ async function spreadsReplacedChunk(): Promise<boolean> {
   const view = { buckets: new Map([[owner.bucket, {}]]), isAnyVersionAtRisk: () => false };
   const jobs = { get: () => ({ spend: async () => undefined }) };
   const parts = { self: { id: 1 }, store: { view }, chunks: { room: {} }, ...content, jobs, clock: { nowMs: () => 0 } };
-  const finding = { task: { chunk: keyOf(1, 0) }, view, step: { send: [{ node: 2, shard }] }, local: [], reported: [] };
+  const finding = {
+    task: { chunk: keyOf(1, 0) },
+    view,
+    step: { send: [{ node: 2, shard }], target: [] },
+    local: [],
+    reported: [],
+  };
   await new PieceDelivery(parts).deliver(owner, [finding], never);
   return isSent;
 }
