@@ -22,11 +22,15 @@ export async function* sideBySide<Items extends readonly object[]>(
   }));
   try {
     for (;;) {
-      for (const side of sides) side.item ??= (await side.rest.next()).value;
-      const [path] = sides.flatMap(({ item }) => (item ? pathOf(item) : [])).sort(comparePaths);
+      let path: string | undefined;
+      for (const side of sides) {
+        side.item ??= (await side.rest.next()).value;
+        const own = side.item && pathOf(side.item);
+        if (own !== undefined && own !== path && (path === undefined || comparePaths(own, path) < 0)) path = own;
+      }
       if (path === undefined) return;
       const row: readonly unknown[] = sides.map(({ item }) => (item && pathOf(item) === path ? item : undefined));
-      for (const side of sides.filter((_, index) => row[index])) side.item = undefined;
+      for (const [index, side] of sides.entries()) if (row[index]) side.item = undefined;
       yield [path, row as Row<Items>];
     }
   } finally {
