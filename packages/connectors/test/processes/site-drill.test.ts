@@ -154,7 +154,7 @@ test("a site is destroyed under load, the other takes over, and hands back to th
   await operate("main", rebuilt);
   await type(rebuild);
   const [demote, promote] = handBack.split("\n");
-  await type(demote);
+  await waitUntil("the second site stops taking writes", () => type(demote));
   // A promotion is refused unless the other site answers within seconds, and a new site has yet to connect to it.
   await waitUntil("the rebuilt site takes over", () => type(promote));
   const home = await appAt(rebuilt);
