@@ -10,7 +10,7 @@ import { CliBench } from "@quorumfs/test-support/cli";
 import { isSoak } from "@quorumfs/test-support/suite";
 
 const buckets = ["one", "two"];
-/** Who may read which folder, and the way in which that is granted. */
+/** The readers of each folder, and how their access is granted. */
 const grants = buckets.flatMap((bucket) => [
   ...["ann", "bob", "anonymous"].map((who) => ({ way: "rule", who, bucket, path: `${bucket}/${who}/` })),
   { way: "rule", who: "robot", bucket, path: `${bucket}/robot/` },

@@ -44,7 +44,7 @@ export function appliedFileRoutes({
       files: new Map(
         [...filesIn(access)].flatMap(([id, file]) => {
           if (isOpenTo(principal, file)) return [[id, file] as const];
-          // Whoever administers a bucket must know which other files open it, and so must a site that copies a grant.
+          // A bucket's administrator must know which other files open it, and so must a site that copies a grant.
           const grants = file.grants.filter(
             (grant) =>
               (grant.kind === "bucket" && administers(principal, grant.name)) || sites.isOfferedTo(principal, grant),

@@ -41,7 +41,7 @@ export function reachOf({ loopbackOnly }: Pick<SetAccessKeyRequest, "loopbackOnl
   return loopbackOnly === undefined ? {} : { loopbackOnly };
 }
 
-/** Whoever had a role's secret could make sessions in anybody's name. */
+/** A holder of a role's secret could make sessions in anybody's name. */
 export function withSecret(key: AccessKey, secretKey: string): CreateAccessKeyResponse {
   return { key: withoutClientSecret(key), secretKey: key.identity?.trust ? "" : secretKey };
 }

@@ -1,5 +1,5 @@
 /**
- * Who uses how much, as metrics. Nothing is measured for them unless somebody scrapes, and then only the buckets that
+ * Each bucket's usage, as metrics. Nothing is measured for them unless somebody scrapes, and then only the buckets that
  * have changed. A measurement may take longer than a scrape, so its result is for the next ones.
  */
 import { type Clock, isInternalBucket } from "@quorumfs/core";

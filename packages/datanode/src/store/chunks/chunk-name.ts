@@ -44,7 +44,7 @@ export function keyHashIn(place: string): string {
   return namePattern.exec(place)?.[1] ?? "0".repeat(keyHashDigits);
 }
 
-/** Who wrote a file: this store up to the given position, this store after it, or another one. */
+/** A file's writer: this store up to the given position, this store after it, or another one. */
 export function originOf(place: string, { storeId, commits }: StorePosition): "earlier" | "later" | "foreign" {
   const [, , tag, commitsThen] = namePattern.exec(place) ?? [];
   if (tag !== tagOf(storeId) || commitsThen === undefined) return "foreign";
